@@ -80,6 +80,8 @@ void use_the_arrow_of_a_temporary() {
     (void)map<rw_set<point, int>>.find(7)->forget_removes({});  // warning: or_map::update
     map<counters>.find(7)->update(me, 1, [](auto&) {}).value();  // warning: or_map::update
     (void)map<counters>.find(7)->remove(me, 1);  // warning: or_map::update
+    map<counters>.find(7)->increment(me, 1).value();  // warning: or_map::update
+    map<counters>.find(7)->decrement(me, 1, 2).value();  // warning: or_map::update
     map<g_set<point>>.find(7)->add({1, 2});  // warning: or_map::update
     map<two_phase_set<point>>.find(7)->remove({1, 2});  // warning: or_map::update
     map<position>.find(7)->assign(me, 1, {1, 2});  // warning: or_map::update

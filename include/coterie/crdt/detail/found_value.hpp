@@ -45,6 +45,7 @@ class temporary<Crdt<Arguments...>> : public Crdt<Arguments...> {
     using mapped = argument<1>;
     using time = argument<count - 2>;
     using replica = argument<count - 1>;
+    static constexpr bool is_map = base::type_on_wire == wire_type::or_map;
 
 public:
     explicit temporary(base&& copy) noexcept : base(std::move(copy)) {}
@@ -53,6 +54,8 @@ public:
     // clang-format off
     COTERIE_DETAIL_LOST auto increment(replica r, amount n = 1) { return base::increment(r, n); }
     COTERIE_DETAIL_LOST auto decrement(replica r, amount n = 1) { return base::decrement(r, n); }
+    COTERIE_DETAIL_LOST auto increment(replica r, element x, amount n = 1) requires is_map { return base::increment(r, x, n); }
+    COTERIE_DETAIL_LOST auto decrement(replica r, element x, amount n = 1) requires is_map { return base::decrement(r, x, n); }
     COTERIE_DETAIL_LOST auto transfer(replica r, replica to, amount n) { return base::transfer(r, to, n); }
     COTERIE_DETAIL_LOST auto enable(replica r) { return base::enable(r); }
     COTERIE_DETAIL_LOST auto disable(replica r) { return base::disable(r); }
