@@ -15251,6 +15251,7 @@ class temporary<Crdt<Arguments...>> : public Crdt<Arguments...> {
     using mapped = argument<1>;
     using time = argument<count - 2>;
     using replica = argument<count - 1>;
+    static constexpr bool is_map = base::type_on_wire == wire_type::or_map;
 
 public:
     explicit temporary(base&& copy) noexcept : base(std::move(copy)) {}
@@ -15258,6 +15259,8 @@ public:
 
     COTERIE_DETAIL_LOST auto increment(replica r, amount n = 1) { return base::increment(r, n); }
     COTERIE_DETAIL_LOST auto decrement(replica r, amount n = 1) { return base::decrement(r, n); }
+    COTERIE_DETAIL_LOST auto increment(replica r, element x, amount n = 1) requires is_map { return base::increment(r, x, n); }
+    COTERIE_DETAIL_LOST auto decrement(replica r, element x, amount n = 1) requires is_map { return base::decrement(r, x, n); }
     COTERIE_DETAIL_LOST auto transfer(replica r, replica to, amount n) { return base::transfer(r, to, n); }
     COTERIE_DETAIL_LOST auto enable(replica r) { return base::enable(r); }
     COTERIE_DETAIL_LOST auto disable(replica r) { return base::disable(r); }
@@ -17966,7 +17969,7 @@ private:
     static_assert(most_without_index < dot_block<T>::least_with_holes);
 
     static constexpr std::size_t room_for(std::size_t rows) {
-        return std::max<std::size_t>(rows + std::min<std::size_t>(rows / 2, 256), 4);
+        return std::max(rows, std::clamp<std::size_t>(rows + (rows / 2), 4, 384));
     }
 
     [[nodiscard]] std::uint64_t hash(const T& x) const {
@@ -62182,7 +62185,9 @@ bool disk_state::send_rows(R& r, outgoing& o, steady_time now, typename R::outpu
     };
     const bool wants_rows =
         !o.rows.is_finished() && o.window.next() == o.rows.end() && o.window.has_room(limits);
-    const std::size_t bytes = std::min(options.snapshot_part_bytes, scan_bytes);
+
+    const std::size_t most = std::clamp(options.max_snapshot_bytes / 64, slice_bytes, scan_bytes);
+    const std::size_t bytes = std::min(options.snapshot_part_bytes, most);
     state_store& store = store_of(r);
     if (wants_rows && o.prefetch != 0 && prefetched_ >= o.prefetch) {
         o.prefetch = 0;
@@ -77319,7 +77324,9 @@ inline void label_keeper::judge(const replica_facts& replica, steady_time now) {
     if (is_overdue_ != was_overdue) next_reports_ = now;
 
     store_standing next = store_standing::usable;
-    if (is_overdue_ && label_.repaired < label_.purgeable) {
+
+    const bool is_only_replica = replica.clock.is_alone() && reports_.empty();
+    if (is_overdue_ && label_.repaired < label_.purgeable && !is_only_replica) {
         next = store_standing::outdated;
     } else if (is_overdue_ && age_of(label_.served) > longest_absence_) {
         const bool has_all_reports =

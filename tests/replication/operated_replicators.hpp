@@ -330,9 +330,9 @@ private:
             value.items.remove(me, earlier);
             value.updates.add(number);
             const int key = number % keys;
-            const auto counted = earlier % 2 == 0 ? value.counts.increment(me, key, number)
-                                                  : value.counts.update(me, key, count);
-            run_.expect(value.items.add(me, number) && count(value.total) && counted,
+            const auto delta = earlier % 2 == 0 ? value.counts.increment(me, key, number)
+                                                : value.counts.update(me, key, count);
+            run_.expect(value.items.add(me, number) && count(value.total) && delta,
                         "an update fails");
             change_stock(value.stock, me, number);
         };

@@ -39,9 +39,9 @@ namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 ///
 /// A regular type; a lattice. Complexity: contains, add and remove as in a hash table. A merge is linear in the
 /// elements that differ, and takes a step for each 512 equal ones. Memory: the elements, 9 to 32 bytes for each in an
-/// index unless they are few, and about 120 bytes for each 512 events of a replica of which any is alive. The index
-/// may have room for half as many elements again, but for no more than 256. A set of
-/// strings or trivial values reserves room for deltas that are late, at most 5.4 times `sizeof(T)` for each element.
+/// index unless they are few, and about 120 bytes for each 512 events of a replica of which any is alive. Below 384
+/// elements the index may be half as large again. A set of strings or trivial values reserves room for deltas that are
+/// late, at most 5.4 times `sizeof(T)` for each element.
 /// Thread safety: that of a value.
 template <std::regular T, causality::replica_name Replica = causality::replica_id>
     requires keyed_hashable<T>

@@ -356,7 +356,7 @@ private:
 
     /// The rows for which a new index has room. Each rebuild hashes all values again, so a small table gets more room.
     static constexpr std::size_t room_for(std::size_t rows) {
-        return std::max<std::size_t>(rows + std::min<std::size_t>(rows / 2, 256), 4);
+        return std::max(rows, std::clamp<std::size_t>(rows + (rows / 2), 4, 384));
     }
 
     /// The hash in the index, or zero without one.
