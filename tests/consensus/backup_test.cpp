@@ -363,6 +363,24 @@ TEST_CASE("a machine without a label accepts the rows of another one") {
     CHECK_FALSE(rows.rows.empty());
 }
 
+TEST_CASE(
+    "a backup takes large steps for a quick reader, and keeps the parts of a slow one small") {
+    using std::chrono::milliseconds;
+    backed_up_cluster c(test::seed(), {});
+    c.write(c.first, 500, 100'000, 10'000);
+    const milliseconds pause = GENERATE(milliseconds(0), milliseconds(10));
+    c.ask(c.first);
+    const std::uint64_t number = c.wait().value().number;
+    const auto began = c.world.now();
+    while (!c.wait().value().is_last) {
+        CHECK(c.wait()->bytes.size() < 1'500'000);
+        c.world.run_for(pause);
+        c.ask(c.first, number);
+    }
+    const auto steps = static_cast<std::uint64_t>((c.world.now() - began) / milliseconds(1));
+    if (pause == milliseconds(0)) CHECK(c.wait()->offset / steps > 128 * 1024);
+}
+
 TEST_CASE("a backup that cannot go on says why, and the node goes on") {
     backed_up_cluster c(
         test::seed(), {},
