@@ -124,11 +124,15 @@ private:
                     machine.after(machine.disk().draw_sync_time(), std::move(then));
                 });
         };
-        engines_[i] =
-            kv::start_dynamo_engine(
-                node, {.nodes = names_, .n = i == 0 ? first_n_ : 3, .is_new_cluster = is_new},
-                connect)
-                .value();
+        const unsigned majority = size() == 1 ? 1 : 2;
+        engines_[i] = kv::start_dynamo_engine(node,
+                                              {.nodes = names_,
+                                               .n = i == 0 ? first_n_ : 3,
+                                               .r = majority,
+                                               .w = majority,
+                                               .is_new_cluster = is_new},
+                                              connect)
+                          .value();
         if (is_guarded_) engines_[i] = with_clock_guard(node, std::move(engines_[i]), names_, true);
     }
 

@@ -544,7 +544,7 @@ TEST_CASE(
                                      {"SET", "key", "40", "EX", "100000000"}};
     for (std::uint64_t seed = 1; seed <= 30; ++seed) {
         INFO("seed " << seed);
-        cluster one(seed, 1);
+        cluster one(seed, 1, 1);
         rng random(seed, "commands");
         one.world.run_for(start_time);
         one.is_new = false;

@@ -103,7 +103,8 @@ class Overview(unittest.TestCase):
         self.assertLessEqual(len(lines), 32)
         self.assertEqual([line for line in lines[2:] if len(line) > 80], [])  # A processor's name may be longer.
         operations = {"Snowflake": "generate format parse", "ULID": "generate format parse",
-                      "UUIDv7": "generate format parse next_n next", "G-Counter": "update merge", "PN-Counter": "update merge",
+                      "UUIDv7": "generate format parse next_n next",
+                      "G-Counter": "update merge", "PN-Counter": "update merge",
                       "OR-Set": "add merge", "LWW-Register": "assign merge", "vector clock": "tick compare merge",
                       "backoff": "a", "quorum": "check"}
         for subject, verbs in operations.items():
