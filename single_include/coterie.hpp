@@ -19208,8 +19208,14 @@ inline constexpr auto hex_0_to_15 =
 
 #ifdef __AVX2__
 
-inline constexpr auto uuid_inner_spread = make_table<std::uint8_t>(
-    [](std::size_t i) { return (i < 16 ? uuid_spread<2> : uuid_spread<18>)[i % 16]; });
+template <std::size_t Low, std::size_t High>
+COTERIE_DETAIL_AVX2 u8x32 spread_uuid(u8x32 digits) noexcept {
+    static constexpr auto places = make_table<std::uint8_t>(
+        [](std::size_t i) { return (i < 16 ? uuid_spread<Low> : uuid_spread<High>)[i % 16]; });
+    static constexpr auto hyphens = make_table<std::uint8_t>(
+        [](std::size_t i) { return (i < 16 ? uuid_hyphens<Low> : uuid_hyphens<High>)[i % 16]; });
+    return vpshufb(digits, read<u8x32>(places.data())) | read<u8x32>(hyphens.data());
+}
 
 COTERIE_DETAIL_AVX2 u16x16 vpmovzxbw(u64x2 bytes) noexcept {
     u16x16 out;
@@ -19221,12 +19227,10 @@ COTERIE_DETAIL_AVX2 void write_uuid_inline(bits128 bits, char* out) noexcept {
     const u16x16 bytes = vpmovzxbw(u64x2{bits.high, bits.low});
     const auto values = reinterpret_cast<u8x32>((bytes | bytes << 4) & 0x0F0F);
     const u8x32 digits = vpshufb(read<u8x32>(hex_0_to_15.data()), values);
-    const u8x32 inner = vpshufb(digits, read<u8x32>(uuid_inner_spread.data())) |
-                        read<u8x32>(uuid_hyphens<2>.data());
 
-    std::memcpy(out, hex_pairs[bits.high >> 56].data(), 2);
+    const u8x32 inner = spread_uuid<2, 18>(digits);
     std::memcpy(out + 2, &inner, sizeof(inner));
-    std::memcpy(out + 34, hex_pairs[bits.low & 0xFF].data(), 2);
+    write_halves(spread_uuid<0, uuid_last>(digits), out, out + uuid_last);
 }
 
 #else
