@@ -83,7 +83,7 @@ TEST_CASE("a program of a lower machine version refuses the raised log of each r
             const auto added = node.add("ledger", consensus::replicated<ledger>({.name = name}));
             REQUIRE_FALSE(added.has_value());
             CHECK_THAT(to_string(added.error()),
-                       Catch::EndsWith("expected machine_version 7 or later, found 0"));
+                       Catch::Matchers::EndsWith("expected machine_version 7 or later, found 0"));
         }
     }
 }

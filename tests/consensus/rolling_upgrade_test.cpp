@@ -177,7 +177,7 @@ TEST_CASE("a node that is too old says so, and goes on after its upgrade") {
                         c.on("a").change_member(consensus::change_kind::add_voter, "d", seconds(3),
                                                 done);
                     }).empty());
-            CHECK_THAT(c.why_not_ready("d"), Catch::EndsWith(too_old));
+            CHECK_THAT(c.why_not_ready("d"), Catch::Matchers::EndsWith(too_old));
             CHECK(c.old_on("d")->protocol().stopped_by() == raft_errc::old_program);
             CHECK(!c.on("a").protocol().log().members().counts("d"));
             c.roll(true, {"d"});
@@ -185,7 +185,7 @@ TEST_CASE("a node that is too old says so, and goes on after its upgrade") {
             // Node d may have the raise and the label in one record.
             for (const char* name : {"c", "d"}) {
                 c.install(name, false);
-                CHECK_THAT(c.refusal, Catch::Contains(too_old));
+                CHECK_THAT(c.refusal, Catch::Matchers::ContainsSubstring(too_old));
                 c.roll(true, {name});
             }
         }
@@ -217,7 +217,8 @@ TEST_CASE("a backup and forced members keep the version") {
     CHECK(consensus::check_backup<new_counter>(source()).value().cluster_version == 1);
     const auto refused = consensus::check_backup<old_counter>(source());
     REQUIRE(!refused.has_value());
-    CHECK_THAT(to_string(refused.error()), Catch::EndsWith("expected machine_version 1 or later"));
+    CHECK_THAT(to_string(refused.error()),
+               Catch::Matchers::EndsWith("expected machine_version 1 or later"));
 
     c.crash("b");
     c.crash("c");

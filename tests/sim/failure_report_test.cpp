@@ -23,7 +23,7 @@ namespace {
 namespace failure_report_test {
 
 using namespace coterie;
-using Catch::Contains;
+using Catch::Matchers::ContainsSubstring;
 using model = check::register_model<int>;
 
 sim::test_options quiet(trace::node_id clients = 0) {
@@ -53,15 +53,16 @@ TEST_CASE("a report and its diagram name a call by its node and by the number of
         run.expect_linearizable(history, model{.at_first = 0});
     };
     const sim::test_result result = sim::test(quiet(1), body);
-    CHECK_THAT(result.report,
-               Contains("explains operation 6 of c1, read: 0; the register held 0 at first\n"
-                        "  operation 4 of c1, write 1\n"
-                        "  operation 6 of c1, read: 0\n"));
+    CHECK_THAT(
+        result.report,
+        ContainsSubstring("explains operation 6 of c1, read: 0; the register held 0 at first\n"
+                          "  operation 4 of c1, write 1\n"
+                          "  operation 6 of c1, read: 0\n"));
     const std::string svg =
         diagram_of({quiet(1), body}, to_string(result.failure.value().shrunk.setup));
-    CHECK_THAT(
-        svg, Contains(">operation 4, write 1</text>") && Contains(">operation 6, read: 0</text>"));
-    CHECK_THAT(svg, !Contains("operation 5"));
+    CHECK_THAT(svg, ContainsSubstring(">operation 4, write 1</text>") &&
+                        ContainsSubstring(">operation 6, read: 0</text>"));
+    CHECK_THAT(svg, !ContainsSubstring("operation 5"));
 }
 
 TEST_CASE("the verdict of any checker names the node of a client that has only one") {
@@ -75,7 +76,7 @@ TEST_CASE("the verdict of any checker names the node of a client that has only o
         if (run.operations() == 100)
             run.expect(check::verdict{check::answer::no, "client 1 and client 10", {}}, "stale");
     });
-    CHECK_THAT(result.report, Contains("fails: stale: n2 and client 10\n"));
+    CHECK_THAT(result.report, ContainsSubstring("fails: stale: n2 and client 10\n"));
 }
 
 /// Fails if a node has started 20 times, which no short script brings about. After seed 4, one restart is enough.
@@ -93,8 +94,8 @@ TEST_CASE("a long script gives way to the short one of a later seed") {
     CHECK(failure.setup.seed == 4);
     CHECK(failure.shrunk.setup.faults.faults.size() == 2);
     const std::string seed = std::to_string(failure.shrunk.setup.seed);
-    CHECK_THAT(result.report, Catch::StartsWith("seed " + seed + " fails: restarted\n") &&
-                                  Contains("COTERIE_SEED=" + seed + '\n'));
+    CHECK_THAT(result.report, Catch::Matchers::StartsWith("seed " + seed + " fails: restarted\n") &&
+                                  ContainsSubstring("COTERIE_SEED=" + seed + '\n'));
 }
 
 TEST_CASE("a script that stays long says why, and still replays") {
@@ -104,11 +105,11 @@ TEST_CASE("a script that stays long says why, and still replays") {
     options.faults.duration = std::chrono::seconds(20);
     options.faults.calm = std::chrono::seconds(1);
     CHECK_THAT(sim::test(options, fail_after_restarts).report,
-               Contains("passes without any one of these faults"));
+               ContainsSubstring("passes without any one of these faults"));
 
     options.shrink_runs = 5;
     const std::string report = sim::test(options, fail_after_restarts).report;
-    CHECK_THAT(report, Contains("used up shrink_runs"));
+    CHECK_THAT(report, ContainsSubstring("used up shrink_runs"));
     const std::size_t begin = report.find("\nseed 3\n");
     const std::string script = report.substr(begin, report.find("to see it again") - begin);
     CHECK(sim::replay(sim::test_scenario(options, fail_after_restarts), script).value().failure ==
@@ -131,7 +132,7 @@ TEST_CASE("a diagram labels a fast exchange, although a minute of heartbeats fol
         run.fail("split");
     });
     CHECK_THAT(diagram_of(scenario, "seed 1\nnodes 3\noperations 1"),
-               Contains(">prepare</text>") && Contains(">abort</text>"));
+               ContainsSubstring(">prepare</text>") && ContainsSubstring(">abort</text>"));
 }
 
 }  // namespace failure_report_test

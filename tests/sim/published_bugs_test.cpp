@@ -41,7 +41,7 @@ void check_service(const std::string& kind, std::optional<std::uint64_t> seeds,
     if (seeds.has_value()) {
         options.seeds = {.count = *seeds};
         const sim::test_result found = sim::test(options, Service{.is_corrected = false});
-        CHECK_THAT(found.report, Catch::Contains(" fails: " + kind));
+        CHECK_THAT(found.report, Catch::Matchers::ContainsSubstring(" fails: " + kind));
     }
 
     options.seeds = {.first = first_seed(), .count = seeds_or(20)};

@@ -80,7 +80,8 @@ void check_replicas_are_compared(Make make) {
     sum_in_memory::mood_step = 0;
     CHECK(sim::test(options, body));
     sum_in_memory::mood_step = 1;
-    CHECK_THAT(sim::test(options, body).report, Catch::StartsWith("seed 1 fails: replicas differ"));
+    CHECK_THAT(sim::test(options, body).report,
+               Catch::Matchers::StartsWith("seed 1 fails: replicas differ"));
 }
 
 TEST_CASE("an apply that is not deterministic is found after the calm") {

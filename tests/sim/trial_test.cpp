@@ -67,8 +67,8 @@ TEST_CASE("a failing test shrinks to a setup that replays, on any number of thre
     const auto shrunk = result.failure.value().shrunk;
     CHECK(shrunk.setup.operations == 1);
     CHECK(shrunk.setup.faults.faults.size() == 2);
-    CHECK_THAT(result.report, Catch::StartsWith("seed 1 fails: lost count\n"));
-    CHECK_THAT(result.report, Catch::Contains(to_string(shrunk.setup)));
+    CHECK_THAT(result.report, Catch::Matchers::StartsWith("seed 1 fails: lost count\n"));
+    CHECK_THAT(result.report, Catch::Matchers::ContainsSubstring(to_string(shrunk.setup)));
     const sim::test_scenario scenario(options, forgets_in_a_crash);
     CHECK(sim::replay(scenario, to_string(shrunk.setup)).value() == shrunk.result);
 
@@ -137,7 +137,7 @@ TEST_CASE("a client that is stuck fails the test") {
         run.add_clients([&](sim::node& self, int) -> sim::task<> { co_await net.receive(self); });
         run.play();
     });
-    CHECK_THAT(result.report, Catch::StartsWith("seed 1 fails: no progress"));
+    CHECK_THAT(result.report, Catch::Matchers::StartsWith("seed 1 fails: no progress"));
 }
 
 TEST_CASE("a crash of a client ends only the operation that is in flight") {
@@ -184,7 +184,7 @@ TEST_CASE("the exception of an operation names its node, and shrinks") {
         });
     });
     CHECK_THAT(result.report,
-               Catch::StartsWith("seed 1 fails: threw \"fifth\": exception out of n1"));
+               Catch::Matchers::StartsWith("seed 1 fails: threw \"fifth\": exception out of n1"));
     CHECK(result.failure.value().shrunk.setup.operations == 5);
 }
 
@@ -192,13 +192,14 @@ TEST_CASE("a test that would check nothing does not pass") {
     const auto report = [](void (*body)(sim::trial&), trace::node_id clients = 0) {
         return sim::test(few_seeds(1, clients), body).report;
     };
-    CHECK_THAT(report([](sim::trial&) {}), Catch::Contains("must call play"));
-    CHECK_THAT(report([](sim::trial& run) { run.play(); }), Catch::Contains("add the node n1"));
-    CHECK_THAT(report(forgets_in_a_crash, 1), Catch::Contains("add_clients"));
+    CHECK_THAT(report([](sim::trial&) {}), Catch::Matchers::ContainsSubstring("must call play"));
+    CHECK_THAT(report([](sim::trial& run) { run.play(); }),
+               Catch::Matchers::ContainsSubstring("add the node n1"));
+    CHECK_THAT(report(forgets_in_a_crash, 1), Catch::Matchers::ContainsSubstring("add_clients"));
     const auto undecided = [](sim::trial& run) {
         run.expect(check::verdict{check::answer::unknown, "too long", {}}, "stale");
     };
-    CHECK_THAT(report(undecided), Catch::Contains("given up: too long"));
+    CHECK_THAT(report(undecided), Catch::Matchers::ContainsSubstring("given up: too long"));
     CHECK(sim::test_options{.seeds = {.count = 0}}.find_bad() != nullptr);
 }
 
@@ -208,13 +209,14 @@ TEST_CASE("a service that never works does not pass") {
         run.add_nodes<tally>();
         run.play([&](trace::node_id id, int) { (void)run.record(history, id, {}); });
     });
-    CHECK_THAT(silent.report, Catch::StartsWith("no recorded operation has completed"));
+    CHECK_THAT(silent.report, Catch::Matchers::StartsWith("no recorded operation has completed"));
     const auto crashing = sim::test(few_seeds(), [](sim::trial& run) {
         run.add_nodes(
             [&](sim::node& self) { self.after(milliseconds(50), [&] { run.world.crash(0); }); });
         run.play();
     });
-    CHECK_THAT(crashing.report, Catch::StartsWith("seed 1 fails: crash loop in the calm: n1"));
+    CHECK_THAT(crashing.report,
+               Catch::Matchers::StartsWith("seed 1 fails: crash loop in the calm: n1"));
 }
 
 TEST_CASE("a late invariant and a wait within an operation are refused") {
@@ -223,12 +225,12 @@ TEST_CASE("a late invariant and a wait within an operation are refused") {
         run.play();
         run.always("never checked", [] { return true; });
     });
-    CHECK_THAT(late.report, Catch::Contains("always before play"));
+    CHECK_THAT(late.report, Catch::Matchers::ContainsSubstring("always before play"));
     const auto nested = sim::test(few_seeds(), [](sim::trial& run) {
         run.add_nodes<tally>();
         run.play([&](trace::node_id, int) { run.run_for(seconds(1)); });
     });
-    CHECK_THAT(nested.report, Catch::Contains("use world.after"));
+    CHECK_THAT(nested.report, Catch::Matchers::ContainsSubstring("use world.after"));
 }
 
 TEST_CASE("a damaged regression test does not pass") {
@@ -236,7 +238,8 @@ TEST_CASE("a damaged regression test does not pass") {
     for (const char* text :
          {"", "nodes 1", "operations 1", "nodes 1\noperations 1\nat 1s restart n9",
           "nodes 1\noperations 1\nat 700s restart n1"})
-        CHECK_THAT(sim::replay(scenario, text).value().failure, Catch::StartsWith("invalid setup"));
+        CHECK_THAT(sim::replay(scenario, text).value().failure,
+                   Catch::Matchers::StartsWith("invalid setup"));
 }
 
 TEST_CASE("a majority crashes with any profile, unless the test forbids it") {
@@ -296,7 +299,7 @@ TEST_CASE("record tells completed, failed and unknown operations apart") {
     for (const auto& operation : history) outcomes.push_back(operation.result);
     using enum check::outcome;
     CHECK(outcomes == std::vector{completed, failed, unknown, unknown, completed, completed});
-    CHECK_THAT(tested.report, Catch::StartsWith("seed 1 fails: not linearizable: "));
+    CHECK_THAT(tested.report, Catch::Matchers::StartsWith("seed 1 fails: not linearizable: "));
     CHECK(tested.failure.value().result.failed_at == steady_time(seconds(3)));
 }
 
@@ -329,10 +332,10 @@ void check_content_is_compared(Make make) {
         if (step == 0)
             CHECK(result);
         else
-            CHECK_THAT(
-                result.report,
-                Catch::StartsWith("seed 1 is not deterministic: the runs differ from event 1 on") &&
-                    Catch::Contains("(send of n1 at 0s)"));
+            CHECK_THAT(result.report,
+                       Catch::Matchers::StartsWith(
+                           "seed 1 is not deterministic: the runs differ from event 1 on") &&
+                           Catch::Matchers::ContainsSubstring("(send of n1 at 0s)"));
     }
 }
 
@@ -350,7 +353,8 @@ TEST_CASE("a failure that does not repeat is reported, and not shrunk") {
         run.play();
         run.expect(++runs != 2, "once");
     });
-    CHECK_THAT(result.report, Catch::StartsWith("seed 2 fails: once\nseed 2 is not deterministic"));
+    CHECK_THAT(result.report,
+               Catch::Matchers::StartsWith("seed 2 fails: once\nseed 2 is not deterministic"));
     CHECK(result.failure.value().shrunk.runs == 0);
 }
 
