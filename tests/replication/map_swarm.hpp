@@ -463,15 +463,19 @@ private:
     /// Corrects all other clocks, and sets this one to 1970, or seconds to years ahead or back.
     void break_clock(const node& n) {
         for (const node& other : nodes_) s_.shift_clock(other.name, {});
-        // A late reading of the clock that was wrong before would make two wrong clocks, and those can agree.
-        const node* const earlier = std::exchange(last_wrong_, &n);
-        if (earlier != nullptr && earlier != &n)
-            lose_in_flight([earlier](const auto& l) {
-                return l.from == earlier->name && l.what.told_time() != nullptr;
-            });
-        const std::chrono::seconds error(one_of({3, 3600, 30 * 86'400, 5 * 365 * 86'400}));
-        s_.shift_clock(n.name, chance(0.5) ? error : -error);
-        if (chance(0.2)) s_.shift_clock(n.name, -s_.wall_now().time_since_epoch());
+        std::chrono::nanoseconds error =
+            std::chrono::seconds(one_of({3, 3600, 30 * 86'400, 5 * 365 * 86'400}));
+        if (!chance(0.5)) error = -error;
+        if (chance(0.2)) error = -s_.wall_now().time_since_epoch();
+        // Peers may still count a reading of a clock that was wrong before. The map tolerates one wrong clock, and two
+        // that agree are a majority of three, so the errors of different nodes stay apart.
+        constexpr std::chrono::seconds distance(2);
+        const auto is_near = [&](const auto& earlier) {
+            return earlier.first != &n && std::chrono::abs(earlier.second - error) < distance;
+        };
+        while (std::ranges::any_of(clock_errors_, is_near)) error += distance;
+        clock_errors_.emplace_back(&n, error);
+        s_.shift_clock(n.name, error);
     }
     /// Disks are replaced one after the other.
     bool replace_disk(node& n, bool from_backup) {
@@ -606,8 +610,8 @@ private:
     std::array<std::set<std::string>, keys> written_{};
     check::history_of<check::key_value_model> history_;
     std::int64_t instants_ = 0;
-    const node* flipped_ = nullptr;     // Its disk may have a flipped bit.
-    const node* last_wrong_ = nullptr;  // It has had the latest wrong clock.
+    const node* flipped_ = nullptr;  // Its disk may have a flipped bit.
+    std::vector<std::pair<const node*, std::chrono::nanoseconds>> clock_errors_;
     std::set<std::string> replaced_;
     std::uint64_t writes_ = 0;
 };
