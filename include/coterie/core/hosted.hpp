@@ -22,6 +22,7 @@
 #include <coterie/core/detail/call_front.hpp>
 #include <coterie/core/detail/call_table.hpp>
 #include <coterie/core/detail/host_observer.hpp>
+#include <coterie/core/detail/protocol_hooks.hpp>
 #include <coterie/core/detail/type_tag.hpp>
 #include <coterie/core/group_commit.hpp>
 #include <coterie/core/host_status.hpp>
@@ -118,6 +119,7 @@ private:
     [[nodiscard]] virtual seed_need need_of_seeds() const = 0;
     [[nodiscard]] virtual bool is_still_member() const = 0;
     [[nodiscard]] virtual std::optional<replica_state_hash> hash_replica() = 0;
+    [[nodiscard]] virtual std::string outdated_option() const = 0;
 
     /// The next deadline, and the place among the protocols of the host.
     using turn = std::pair<steady_time, std::size_t>;
@@ -193,13 +195,6 @@ private:
     template <class Hosted, class Call, class Done>
     friend class detail::typed_call;
     static constexpr bool is_persistent = persistent_protocol<P>;
-    static constexpr bool takes_part_in_stop =
-        requires(P& p, const stop_progress& stop, output& out) {
-            p.continue_stop(stop, steady_time(), out);
-        };
-    static constexpr bool takes_part_in_readiness = requires(P& p, steady_time time, output& out) {
-        p.why_not_ready(time, steady_time(), out);
-    };
     using codec_type = versioned_codec<message>;
 
     hosted(host& on, std::string name, P p)
@@ -220,46 +215,47 @@ private:
         return held_messages_.size() + held_events_.size();
     }
     [[nodiscard]] bool is_flushed() const override {
-        if constexpr (requires { protocol_.may_stop_host(); }) return protocol_.may_stop_host();
+        if constexpr (detail::hook::may_stop_host::is_in<P>) return protocol_.may_stop_host();
         return true;
     }
     [[nodiscard]] std::string continue_stop([[maybe_unused]] const stop_progress& stop) override {
-        if constexpr (takes_part_in_stop) return protocol_.continue_stop(stop, now(), out_);
+        if constexpr (detail::hook::continue_stop::is_in<P>)
+            return protocol_.continue_stop(stop, now(), out_);
         return is_flushed() || stop.stage == stop_stage::finishing ? "" : "may_stop_host is false";
     }
     [[nodiscard]] std::string why_not_ready([[maybe_unused]] steady_time since) override {
-        if constexpr (takes_part_in_readiness) return protocol_.why_not_ready(since, now(), out_);
+        if constexpr (detail::hook::why_not_ready::is_in<P>)
+            return protocol_.why_not_ready(since, now(), out_);
         return {};
     }
     [[nodiscard]] std::vector<peer_wait> waits() const override {
-        if constexpr (requires {
-                          { protocol_.waits(now()) } -> std::same_as<std::vector<peer_wait>>;
-                      }) {
+        if constexpr (detail::hook::waits::is_in<P>) {
             if (is_started_) return protocol_.waits(now());
         }
         return {};
     }
     void give_up_on([[maybe_unused]] const std::string& peer) override {
-        if constexpr (requires { protocol_.give_up_on(peer); })
+        if constexpr (detail::hook::give_up_on::is_in<P>)
             guard([&] { protocol_.give_up_on(peer); });
     }
     [[nodiscard]] detail::seed_need need_of_seeds() const override {
-        if constexpr (requires { protocol_.has_proved_quorum(); }) {
+        if constexpr (detail::hook::has_proved_quorum::is_in<P>) {
             if (protocol_.has_proved_quorum()) return detail::seed_need::has_quorum;
         }
-        constexpr bool holds_data =
-            takes_part_in_readiness && !requires { requires !P::holds_data; };
-        return holds_data ? detail::seed_need::needs_seed : detail::seed_need::none;
+        return detail::hook::holds_data<P> ? detail::seed_need::needs_seed
+                                           : detail::seed_need::none;
     }
     [[nodiscard]] bool is_still_member() const override {
-        if constexpr (requires { bool{protocol_.is_still_member()}; })
-            return protocol_.is_still_member();
+        if constexpr (detail::hook::is_still_member::is_in<P>) return protocol_.is_still_member();
         return false;
     }
     [[nodiscard]] std::optional<replica_state_hash> hash_replica() override {
-        if constexpr (requires { std::optional<replica_state_hash>(protocol_.hash_replica()); })
-            return protocol_.hash_replica();
+        if constexpr (detail::hook::hash_replica::is_in<P>) return protocol_.hash_replica();
         return std::nullopt;
+    }
+    [[nodiscard]] std::string outdated_option() const override {
+        if constexpr (detail::hook::outdated_option::is_in<P>) return protocol_.outdated_option();
+        return {};
     }
 
     // The protocol is started by the first call of any kind, so that the node's program can set a handler before.

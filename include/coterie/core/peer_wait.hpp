@@ -6,12 +6,7 @@
 //   for (const peer_wait& wait : node.waits())
 //       if (wait.cause == wait_cause::contact && is_gone(wait.peer)) node.give_up_on(wait.peer);
 //
-// A protocol takes part by these optional members:
-//
-//   std::vector<peer_wait> waits(steady_time now) const;   // The host fills in `protocol`.
-//   void give_up_on(const std::string& peer);              // It ends the waits for that contact.
-//   bool has_proved_quorum() const;                        // Then its node need not meet a seed.
-//   static constexpr bool holds_data = false;              // A seed cannot have data that it lacks.
+// A protocol takes part by its optional functions `waits` and `give_up_on`, which docs/hosts.md lists.
 
 #include <compare>
 #include <cstdint>

@@ -18,11 +18,7 @@
 // the last one, now, out)`. Call `tick` no later than `next_deadline()`. Calls may come from any thread, but one at a
 // time.
 //
-// A host also calls these functions if a protocol has them, and those of core/host_traits.hpp and core/peer_wait.hpp:
-//   - `std::string storage_problem()`, after `replay`. A non-empty result fails `host::add` with `storage`.
-//   - `note_sender_version(newest)`, before each `receive`, with the newest version that the sender supports.
-//   - `bool may_stop_host() const`, a shorter form of `continue_stop`.
-// A protocol that wraps another must forward them, and `take_changed_members`.
+// A host also calls the optional functions that docs/hosts.md lists. A protocol that wraps another must forward them.
 
 #include <concepts>
 #include <cstdint>

@@ -14,6 +14,7 @@
 #include <coterie/core/assert.hpp>
 #include <coterie/core/basic_host.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/protocol_hooks.hpp>
 #include <coterie/core/detail/type_tag.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/group_commit.hpp>
@@ -29,20 +30,19 @@
 namespace coterie::inline COTERIE_DETAIL_ABI {
 
 template <hostable_protocol P>
-expected<hosted<P>*, host_error> host::add(std::string_view protocol_name, P p) {
+expected<hosted<P>*, host_error> host::add_protocol(std::string_view protocol_name, P p) {
     assert_own_thread();
     if (auto bad = check_name(protocol_name)) return unexpected(*std::move(bad));
     std::unique_ptr<group_commit> log;
     if constexpr (persistent_protocol<P>) {
         const auto opened = open_log(std::string(protocol_name));
-        constexpr bool runs_in_memory = requires { requires !P::needs_storage; };
         if (opened.has_value()) {
             log = std::make_unique<group_commit>(*opened);
-        } else if (!runs_in_memory || opened.error().code != host_errc::no_storage) {
+        } else if (detail::hook::needs_storage<P> || opened.error().code != host_errc::no_storage) {
             return unexpected(opened.error());
         }
     }
-    if constexpr (requires { p.run_on(host_traits()); }) {
+    if constexpr (detail::hook::run_on::is_in<P>) {
         const host_traits told = traits_for(protocol_name, log.get(), detail::tag_of<P>);
         p.run_on(told);
     }
@@ -53,7 +53,7 @@ expected<hosted<P>*, host_error> host::add(std::string_view protocol_name, P p) 
     if constexpr (persistent_protocol<P>) {
         if (auto bad = added->recover()) return unexpected(*std::move(bad));
     }
-    if constexpr (requires { requires P::gossips_addresses; }) expect_address_gossip();
+    if constexpr (detail::hook::gossips_addresses<P>) expect_address_gossip();
     adopt(std::move(owned));
     return added;
 }

@@ -15,6 +15,7 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/call_table.hpp>
 #include <coterie/core/detail/counted_scope.hpp>
+#include <coterie/core/detail/protocol_hooks.hpp>
 #include <coterie/core/detail/try_catch.hpp>
 #include <coterie/core/detail/type_tag.hpp>
 #include <coterie/core/hosted.hpp>
@@ -48,7 +49,7 @@ decltype(auto) hosted<P>::call(F&& f) {
 // The host cannot tell whether the caller's own code or the protocol has thrown, so it asks the protocol.
 template <hostable_protocol P>
 void hosted<P>::tear_unless_intact() {
-    if constexpr (requires { protocol_.is_intact(); }) {
+    if constexpr (detail::hook::is_intact::is_in<P>) {
         if (!protocol_.is_intact()) tear();
     }
 }
@@ -94,13 +95,13 @@ void hosted<P>::wake() {
 
 template <hostable_protocol P>
 void hosted<P>::stream_changed(const std::string& peer, stream_state state) {
-    if constexpr (stream_protocol<P>)
+    if constexpr (detail::hook::stream_changed::is_in<P>)
         step([&] { protocol_.stream_changed(peer, state, now(), out_); });
 }
 
 template <hostable_protocol P>
 void hosted<P>::met(const std::string& peer) {
-    if constexpr (peer_protocol<P>) step([&] { protocol_.met(peer, now(), out_); });
+    if constexpr (detail::hook::met::is_in<P>) step([&] { protocol_.met(peer, now(), out_); });
 }
 
 template <hostable_protocol P>

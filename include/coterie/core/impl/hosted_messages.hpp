@@ -16,6 +16,7 @@
 #include <coterie/core/channel.hpp>
 #include <coterie/core/detail/counted_scope.hpp>
 #include <coterie/core/detail/host_observer.hpp>
+#include <coterie/core/detail/protocol_hooks.hpp>
 #include <coterie/core/error.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/hosted.hpp>
@@ -49,7 +50,7 @@ void hosted<P>::receive(const std::string& from, channel via, reader& r) {
     remember_version(from, newest);
     const message& decoded = **m;
     step([&] {
-        if constexpr (requires { protocol_.note_sender_version(newest); })
+        if constexpr (detail::hook::note_sender_version::is_in<P>)
             protocol_.note_sender_version(newest);
         const auto taken = protocol_.receive(from, decoded, now(), out_);
         if (taken.has_value()) return;
@@ -111,7 +112,8 @@ void hosted<P>::send(const outgoing<std::string, message>& m) {
         if constexpr (text_form<message>) (label += ' ') += to_string(m.message);
     }
     ++host_->status_.sent;
-    if (!takes_part_in_stop && m.via == channel::stream) host_->relies_on_streams_ = true;
+    if (!detail::hook::continue_stop::is_in<P> && m.via == channel::stream)
+        host_->relies_on_streams_ = true;
     host_->transmit(m.to, m.via, packet_, label);
 }
 
@@ -122,7 +124,7 @@ COTERIE_DETAIL_DECL bool host::receive(const std::string& from, channel via,
                                        const decode_limits& limits) {
     if (is_halted_ || stop_.is_closing) return true;
     decode_limits named = limits;
-    named.written_by = wire_release::commit_ec43dc4;  // 6e15778 had no host.
+    named.written_by = wire_release::commit_ec43dc4;  // 0.1.0 had no host.
     reader r(packet, named);
     const std::string_view protocol_name = r.string();
     detail::any_hosted* const p = r.ok() ? find_any(protocol_name) : nullptr;

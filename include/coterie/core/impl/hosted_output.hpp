@@ -11,6 +11,7 @@
 #include <coterie/core/basic_host.hpp>
 #include <coterie/core/detail/counted_scope.hpp>
 #include <coterie/core/detail/host_observer.hpp>
+#include <coterie/core/detail/protocol_hooks.hpp>
 #include <coterie/core/hosted.hpp>
 #include <coterie/core/protocol.hpp>
 
@@ -51,7 +52,7 @@ void hosted<P>::carry_out() {
     guard([this] {
         persist();
         // A request for the address of a new member must leave before the messages that acknowledge the change.
-        if constexpr (member_protocol<P>) {
+        if constexpr (detail::hook::take_changed_members::is_in<P>) {
             if (auto names = protocol_.take_changed_members())
                 host_->take_members(name_, *std::move(names));
         }

@@ -14,6 +14,7 @@
 
 #include <coterie/core/basic_host.hpp>
 #include <coterie/core/detail/failure_of.hpp>
+#include <coterie/core/detail/protocol_hooks.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/group_commit.hpp>
 #include <coterie/core/host_status.hpp>
@@ -43,7 +44,7 @@ std::optional<host_error> hosted<P>::recover() {
         const auto found = decode_version<typename P::snapshot>(r);
         if (!found.has_value()) return detail::refusal_of("snapshot: ", found.error());
         if (!r.finish()) return detail::refusal_of("snapshot: ", r.error());
-        if constexpr (requires { protocol_.try_restore(covered, *found); }) {
+        if constexpr (detail::hook::try_restore::is_in<P>) {
             const auto restored = protocol_.try_restore(covered, *found);
             if (restored.has_value()) return std::nullopt;
             return detail::refusal_of("state in the snapshot: ", restored.error());
@@ -55,7 +56,7 @@ std::optional<host_error> hosted<P>::recover() {
     const auto replay = [this](persist_token number, reader& r) -> std::optional<std::string> {
         [[maybe_unused]] reader unread = r;
         const auto found = decode_version<typename P::record>(r);
-        if constexpr (requires { protocol_.explain_undecodable(unread); }) {
+        if constexpr (detail::hook::explain_undecodable::is_in<P>) {
             std::string why = found.has_value() ? "" : protocol_.explain_undecodable(unread);
             if (!why.empty()) return why;
         }
@@ -65,7 +66,7 @@ std::optional<host_error> hosted<P>::recover() {
             "replay", [&]() -> decltype(auto) { return protocol_.replay(number, *found); });
     };
     if (auto bad = read_log(restore, replay)) return bad;
-    if constexpr (requires { protocol_.storage_problem(); }) {
+    if constexpr (detail::hook::storage_problem::is_in<P>) {
         if (std::string why = protocol_.storage_problem(); !why.empty())
             return host_error{host_errc::storage, std::move(why)};
     }
