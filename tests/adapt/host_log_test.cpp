@@ -16,6 +16,11 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/core/protocol.hpp>
+#include <coterie/placement/hash_ring.hpp>
+#include <coterie/replication/clustered_map.hpp>
+#include <coterie/replication/last_writer_wins.hpp>
+#include <coterie/replication/logged_store.hpp>
+#include <coterie/replication/store_driver.hpp>
 #include <coterie/sim/disk.hpp>
 #include <coterie/sim/host.hpp>
 #include <coterie/sim/world.hpp>
@@ -251,6 +256,65 @@ TEST_CASE("the log has each lasting wait once, and no wait of a healthy start") 
     run.world.run_for(seconds(60));
     CHECK(run.count("a", "warning waits: ") == 1);
     CHECK(run.count("c", "warning waits: ") == 0);
+}
+
+TEST_CASE("the log warns of outdated first voters, until the list is updated") {
+    const std::string warning = "warning sum: first_voters differs from the cluster's voters";
+    lines listed{"c", "a", "b", "a"};
+    logged run;
+    for (const char* name : {"a", "b", "c"}) {
+        run.add(name, [&listed](host& node) {
+            const test::shared_sum sum({.name = node.name(), .first_voters = listed});
+            REQUIRE(node.add("sum", sum).has_value());
+        });
+    }
+    const auto warnings_after_restart = [&] {
+        run.logs["a"].clear();
+        run.world.restart(0);
+        run.world.run_for(seconds(60));
+        return run.count("a", warning);
+    };
+    run.world.run_for(seconds(10));
+    CHECK(warnings_after_restart() == 0);
+
+    run.sum("a").change_member(consensus::change_kind::remove, "c", seconds(10),
+                               [](const auto& result) { REQUIRE(result.has_value()); });
+    run.world.run_for(seconds(60));
+    CHECK(run.count("a", warning) == 1);
+    CHECK(warnings_after_restart() == 1);
+
+    // The node replays the first configuration, which differs from this list for a moment.
+    listed = {"a", "b"};
+    CHECK(warnings_after_restart() == 0);
+    listed = {};
+    CHECK(warnings_after_restart() == 0);
+}
+
+TEST_CASE("the log warns of is_new_cluster at each start but the first") {
+    using value = replication::last_writer_wins<int>;
+    using store = replication::logged_store<int, value, sim::disk>;
+    replication::clustered_map_options options{.map = {.copies = {.is_new_cluster = true}}};
+    logged run;
+    run.add("a", [&options](host& node) {
+        const auto ring = placement::hash_ring::make({{.name = "a"}}, {.copies = 1}).value();
+        const auto cluster =
+            replication::clustered_map<int, value>::add(node, "map", ring, options);
+        sim::disk& disk = dynamic_cast<sim::host&>(node).machine().disk();
+        auto& map = cluster.value().map();
+        map.on_event(replication::store_driver(map, store::open(disk, "store").value()));
+    });
+    const auto warnings_after_a_minute = [&] {
+        run.world.run_for(seconds(60));
+        return run.count("a", "warning map: is_new_cluster is still set");
+    };
+    CHECK(warnings_after_a_minute() == 0);
+    run.world.restart(0);
+    CHECK(warnings_after_a_minute() == 1);
+
+    run.logs["a"].clear();
+    options.map.copies.is_new_cluster = false;
+    run.world.restart(0);
+    CHECK(warnings_after_a_minute() == 0);
 }
 
 TEST_CASE("the log names what a stop leaves behind") {

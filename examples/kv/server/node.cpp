@@ -85,6 +85,8 @@ void tell(const std::string& what) {
 }
 
 void log_line(log_level level, std::string_view text) {
+    // A node of kv keeps its command line for life, so its operator has no first_voters to update.
+    if (text.contains(": first_voters differs")) return;
     tell(fmt::format("{}: {}", describe(level), text));
 }
 
@@ -370,7 +372,7 @@ int run_node(node_options options) {
     // Whoever reads that the node listens may send a signal at once.
     asio::signal_set signals(io, SIGINT, SIGTERM);
     if (options.join.empty() && options.seeds.empty())
-        fmt::print("--nodes names no others: a new cluster has {} alone\n", options.name);
+        fmt::print("--nodes names no other node, so {} founds a cluster alone\n", options.name);
     fmt::print("{} listens for clients at {}, and for nodes at {}; Ctrl-C ends it\n", options.name,
                (*clients)->address(), process.listens_at());
     std::fflush(stdout);

@@ -258,6 +258,8 @@ public:
     [[nodiscard]] bool has_proved_quorum() const noexcept {
         return !leader_.empty() && term_of(commit_) == term_;
     }
+    /// Returns a warning for the log if `first_voters` differs from the voters, or else an empty text.
+    [[nodiscard]] std::string outdated_option() const { return raft_state::outdated_option(); }
     /// See `member_protocol`.
     std::optional<std::vector<std::string>> take_changed_members() {
         if (!std::exchange(has_changed_members_, false)) return std::nullopt;

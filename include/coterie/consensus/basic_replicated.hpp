@@ -402,6 +402,8 @@ public:
     }
     /// See `raft::has_proved_quorum`.
     [[nodiscard]] bool has_proved_quorum() const noexcept { return raft_.has_proved_quorum(); }
+    /// See `raft::outdated_option`.
+    [[nodiscard]] std::string outdated_option() const { return raft_.outdated_option(); }
     /// See `member_protocol`.
     auto take_changed_members() { return raft_.take_changed_members(); }
 
@@ -513,7 +515,7 @@ private:
     std::size_t applied_bytes_ = 0;  // since the last snapshot
     std::size_t snapshot_bytes_ = 0;
     persist_token counted_ = 0;  // The last record whose overhead was added to `applied_bytes_`.
-    bool has_used_options_ = false;  // An entry of ec43dc4 was applied since the last snapshot.
+    bool has_used_options_ = false;        // An entry of 0.1.1 was applied since the last snapshot.
     std::optional<raft_errc> stopped_by_;  // Why this node takes no part.
     std::uint64_t unreadable_snapshots_ = 0;
     detail::snapshot_check verifying_;

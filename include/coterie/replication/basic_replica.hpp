@@ -259,6 +259,12 @@ public:
         limits_ = detail::payload_limits(host);
         label_.name_cluster(host.cluster);
     }
+    /// Returns a warning for the log if `is_new_cluster` is set after the first start, or else an empty text.
+    [[nodiscard]] std::string outdated_option() const {
+        if (!options_.is_new_cluster || !has_run_before_) return {};
+        return "is_new_cluster is still set; clear it for the next start, or this node will serve "
+               "without its keys after it loses its disk";
+    }
     /// As core/protocol.hpp asks.
     void start(steady_time now, output& out);
     expected<void, error> receive(const address& from, const message& m, steady_time now,
@@ -494,7 +500,8 @@ private:
     std::uint64_t marked_ = 0;
     bool is_mark_unwritten_ = false;  // the store has failed to take marked_
     bool is_mark_judged_ = false;
-    steady_time rejoin_at_;  // comparisons that begin earlier complete no range
+    bool has_run_before_ = false;  // The store had a mark at the start.
+    steady_time rejoin_at_;        // comparisons that begin earlier complete no range
     std::uint64_t told_ready_ = 0;
 
     static constexpr std::uint64_t report_request =

@@ -109,6 +109,9 @@ struct raft_state {
 
     // Calls. Here and below, `first`, `last` and `next` are indexes of the log.
     void run_on(const host_traits& host);
+    /// Returns those of the identity as a configuration has them: sorted, and each one once.
+    [[nodiscard]] std::vector<std::string> first_voters() const;
+    [[nodiscard]] std::string outdated_option() const;
     void restore(persist_token token, const raft_snapshot& s);
     void note_start(steady_time now);
     [[nodiscard]] raft_status status(std::uint64_t first, std::uint64_t last) const;

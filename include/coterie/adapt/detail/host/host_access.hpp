@@ -62,6 +62,7 @@ struct host_access {
     static std::span<const std::unique_ptr<any_hosted>> protocols(const host& h) noexcept {
         return h.protocols_;
     }
+    static std::string outdated_option(const any_hosted& p) { return p.outdated_option(); }
     template <class UserCode>
     static void run_guarded(host& h, UserCode&& code) {
         h.run_guarded(code);

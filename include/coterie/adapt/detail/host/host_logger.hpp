@@ -129,7 +129,7 @@ public:
         if (now < next_poll_) return;
         next_poll_ = saturating_add(now, poll_interval);
         for (const auto& p : host_access::protocols(*node_)) log_raft_changes(*p);
-        if (now >= next_look_at_waits_) log_waits(now);
+        if (now >= next_look_at_waits_) log_lasting_warnings(now);
     }
 
 private:
@@ -152,16 +152,22 @@ private:
         std::uint64_t suppressed = 0;
     };
 
-    void log_waits(steady_time now) {
+    // An option can look outdated for a moment too, as while Raft replays earlier configurations.
+    void log_lasting_warnings(steady_time now) {
         next_look_at_waits_ = saturating_add(now, std::chrono::seconds(1));
-        const std::map<peer_wait, steady_time> before = std::exchange(waits_, {});
-        for (const peer_wait& wait : node_->waits()) {
-            const auto known = before.find(wait);
-            steady_time& log_at = waits_[wait];
+        const std::map<std::string, steady_time> before = std::exchange(warnings_, {});
+        const auto log_if_lasting = [&](const std::string& text) {
+            const auto known = before.find(text);
+            steady_time& log_at = warnings_[text];
             log_at = known == before.end() ? saturating_add(now, lasting_wait) : known->second;
-            if (now < log_at) continue;
+            if (now < log_at) return;
             log_at = steady_time::max();
-            log(level::warning, nullptr, "waits: " + to_string(wait));
+            log(level::warning, nullptr, text);
+        };
+        for (const peer_wait& wait : node_->waits()) log_if_lasting("waits: " + to_string(wait));
+        for (const auto& p : host_access::protocols(*node_)) {
+            const std::string advice = host_access::outdated_option(*p);
+            if (!advice.empty()) log_if_lasting(p->name() + ": " + advice);
         }
     }
 
@@ -277,7 +283,7 @@ private:
     level least_ = level::info;
     steady_time next_poll_ = steady_time::min();
     steady_time next_look_at_waits_ = steady_time::min();
-    std::map<peer_wait, steady_time> waits_;  // with the time at which each is to be logged
+    std::map<std::string, steady_time> warnings_;  // with the time at which each is to be logged
     std::map<const any_hosted*, raft_view> rafts_;
     std::map<const any_hosted*, std::map<std::string, repetition>> repetitions_;
 };

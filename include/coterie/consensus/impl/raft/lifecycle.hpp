@@ -143,6 +143,21 @@ COTERIE_DETAIL_DECL void detail::raft_state::run_on(const host_traits& host) {
     check_.run_on(host, options_);
 }
 
+COTERIE_DETAIL_DECL std::vector<std::string> detail::raft_state::first_voters() const {
+    std::vector<std::string> voters = identity_.first_voters;
+    std::sort(voters.begin(), voters.end());
+    voters.erase(std::unique(voters.begin(), voters.end()), voters.end());
+    return voters;
+}
+
+COTERIE_DETAIL_DECL std::string detail::raft_state::outdated_option() const {
+    const std::vector<std::string> listed = first_voters();
+    // An empty list bootstraps no cluster, so it is always safe.
+    if (listed.empty() || listed == members_.voters) return {};
+    return "first_voters differs from the cluster's voters; update it for the next start, or the "
+           "listed nodes can bootstrap a second cluster on empty disks";
+}
+
 COTERIE_DETAIL_DECL raft_status detail::raft_state::status(std::uint64_t first,
                                                            std::uint64_t last) const {
     raft_status s{
@@ -201,16 +216,13 @@ COTERIE_DETAIL_DECL void detail::raft_state::note_start(steady_time now) {
     start_number_ = rng(coterie::detail::start_number(identity_.name, identity_.boot, now), "raft",
                         last_token_)() |
                     1;
-    // Responses to an earlier start of this node have other numbers. The high bit, which ec43dc4 never sets and sends back
+    // Responses to an earlier start of this node have other numbers. The high bit, which 0.1.1 never sets and sends back
     // unread, tells a leader that this node reads version 2.
     clock_base_ = (random_() ^ start_number_) >> 2 | detail::version_2_bit;
     last_read_ = (random_() ^ start_number_) >> 2;
     // Until it has applied an entry that names others, also after a restart.
     if (applied_ == 0 && !identity_.first_voters.empty()) {
-        std::vector<std::string> voters = identity_.first_voters;
-        std::sort(voters.begin(), voters.end());
-        voters.erase(std::unique(voters.begin(), voters.end()), voters.end());
-        members_ = {.voters = std::move(voters),
+        members_ = {.voters = first_voters(),
                     .election_rule = identity_.election_rule,
                     .commit_rule = identity_.commit_rule};
     }

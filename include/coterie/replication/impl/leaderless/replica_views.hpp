@@ -54,6 +54,7 @@ void basic_replica<Key, Value, Mistakes>::adopt_view() {
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::on_mark(std::uint64_t mark) {
     marked_ = mark;
+    has_run_before_ = mark != 0;
     // A backup may be restored into a new cluster, which numbers its views anew.
     if (compares() && !options_.is_restored) needed_ring_ = marks_.later_view(mark);
 }
