@@ -80,7 +80,7 @@ int get(const config_request& asked, const store_address& store) {
     const auto found = client->read(range);
     if (!found.has_value()) return fail(found.error());
     if (found->empty())
-        return fail(asked.key + (range.is_prefix ? ": no key is below it" : ": no such key"),
+        return fail(asked.key + (range.is_prefix ? ": no key has this prefix" : ": no such key"),
                     no_key);
     const std::string& value = found->front().value;
     if (range.is_prefix || asked.json)
@@ -94,8 +94,7 @@ int get(const config_request& asked, const store_address& store) {
 int change_key(const config_request& asked, const std::optional<std::string>& value,
                const store_address& store) {
     if (range_of(asked.key).is_prefix)
-        return fail(asked.key + ": expected one key; a name that ends in / is all below it",
-                    bad_input);
+        return fail(asked.key + ": expected one key; a name that ends in / is a prefix", bad_input);
     const auto client = connection::open(store);
     if (!client.has_value()) return fail(client.error());
     const auto found = client->read(range_of(asked.key));
@@ -134,7 +133,8 @@ std::vector<key_value> changes_to(const client_event& list, const configuration&
     return changes;
 }
 
-int watch(const config_request& asked, const store_address& store) {
+int watch(const config_request& asked, store_address store) {
+    store.is_for_watch = true;
     const runner signals(std::nullopt);
     const auto client = connection::open(store);
     if (!client.has_value()) return fail(client.error());
@@ -151,7 +151,7 @@ int watch(const config_request& asked, const store_address& store) {
     signals.wait(watched);
     return signals.stopped().stop_requested()
                ? signals.status()
-               : fail(asked.key + ": the store tells no more of it" + why_ended(watched));
+               : fail(asked.key + ": the watch has ended" + why_ended(watched));
 }
 
 constexpr examples::help_text get_help{

@@ -74,14 +74,15 @@ std::string connection::explain(store_errc error) const {
     std::string reason = coterie::adapt::coordinator::reason();
     if (!reason.empty()) reason = " (" + reason + ')';
     if (error == store_errc::unavailable)
-        return fmt::format("{}: no response in time{}; expected a store that runs there", address_,
-                           reason);
+        return fmt::format("{}: no response in time{}; check that a store runs at this address",
+                           address_, reason);
     if (error == store_errc::denied)
-        return fmt::format("{}: permission denied by the store{}; expected {}", address_, reason,
-                           address_.starts_with("--raft")
-                               ? "--key with the file that its nodes have"
-                               : "--user and --password of one who may, and --marks with a prefix "
-                                 "where that user may write");
+        return fmt::format(
+            "{}: permission denied by the store{}; expected {}", address_, reason,
+            address_.starts_with("--raft")
+                ? "--key with the file that its nodes have"
+                : "--user and --password of a user with access, and --marks with a prefix "
+                  "where that user may write");
     return fmt::format("{}: {}{}", address_, describe(error), reason);
 }
 

@@ -90,7 +90,7 @@ std::expected<void, std::string> read_user(const store_arguments& a, store_addre
                                  : setting{"--user", a.user};
     if (user.value.empty()) {
         if (a.password_file.empty()) return {};
-        return std::unexpected("--password: expected --user too");
+        return std::unexpected("--password: requires --user");
     }
     const std::size_t colon = user.value.find(':');
     if (at.kind == "raft")
@@ -108,8 +108,8 @@ std::expected<void, std::string> read_user(const store_arguments& a, store_addre
     }
     if (at.user.empty()) return std::unexpected(user.source + ": expected a name before the colon");
     if (at.password.empty())
-        return std::unexpected(user.source + (a.user.empty() ? ": expected ETCDCTL_PASSWORD too"
-                                                             : ": expected --password too"));
+        return std::unexpected(user.source + (a.user.empty() ? ": requires ETCDCTL_PASSWORD"
+                                                             : ": requires --password"));
     return {};
 }
 
@@ -124,9 +124,8 @@ std::expected<void, std::string> read_tls(const store_arguments& a, store_addres
     const setting key = option_or_variable(a, "--key", a.key_file, "ETCDCTL_KEY");
     if (certificate.value.empty() != key.value.empty()) {
         const setting& given = key.value.empty() ? certificate : key;
-        return std::unexpected(
-            given.source + ' ' + given.value +
-            (key.value.empty() ? ": expected --key too" : ": expected --cert too"));
+        return std::unexpected(given.source + ' ' + given.value +
+                               (key.value.empty() ? ": requires --key" : ": requires --cert"));
     }
     if (auto set = set_tls_files(authorities, certificate, key, at); !set.has_value()) return set;
 

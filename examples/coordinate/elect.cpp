@@ -53,7 +53,8 @@ void say(const std::string& line) {
 }
 
 /// Prints who leads, and again whenever that changes.
-int watch(const election_request& asked, const store_address& store) {
+int watch(const election_request& asked, store_address store) {
+    store.is_for_watch = true;
     const runner signals(std::nullopt);
     const auto client = connection::open(store);
     if (!client.has_value()) return fail(client.error());
@@ -74,8 +75,7 @@ int watch(const election_request& asked, const store_address& store) {
     signals.wait(watch);
     return signals.stopped().stop_requested()
                ? signals.status()
-               : fail(fmt::format("{}: the store tells no more of it{}", asked.name,
-                                  why_ended(watch)));
+               : fail(fmt::format("{}: the watch has ended{}", asked.name, why_ended(watch)));
 }
 
 /// Wants to lead until a signal comes, or until the command has ended by itself.
@@ -117,14 +117,14 @@ int elect(const election_request& asked, const common_arguments& common) {
                                 asked.stray.front(), asked.name, asked.stray.front()),
                     bad_input);
     if (!is_lock_name(asked.name))
-        return fail(fmt::format("elect {}: expected a name, as jobs/leader, without / at its end "
-                                "and ~ at the beginning of a part",
+        return fail(fmt::format("elect {}: expected a name, as jobs/leader, that does not end in / "
+                                "and has no part that begins with ~",
                                 asked.name.empty() ? "\"\"" : asked.name),
                     bad_input);
     if (asked.watches && common.has_command)
-        return fail("--watch: expected no program beside it; it only looks", bad_input);
+        return fail("--watch: cannot be combined with a program", bad_input);
     if (asked.watches && !asked.value.empty())
-        return fail("--watch: expected no --value beside it; it only looks", bad_input);
+        return fail("--watch: cannot be combined with --value", bad_input);
     const auto times = read_lease_arguments(asked.lease);
     if (!times.has_value()) return fail(times.error(), bad_input);
     const auto store = read_store_arguments(common.store);

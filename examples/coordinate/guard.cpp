@@ -350,7 +350,8 @@ guard::guard(const guarded_command& command)
     adopt_orphans();
     int ends[2] = {};
     if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
-        throw std::system_error(errno, std::generic_category(), "no line to the guard");
+        throw std::system_error(errno, std::generic_category(),
+                                "no connection to the guard process");
     std::fflush(nullptr);
     process_ = ::fork();
     if (process_ == 0) {

@@ -45,8 +45,8 @@ int lock(const lock_request& asked, const common_arguments& common) {
                                 asked.name),
                     bad_input);
     if (!is_lock_name(asked.name))
-        return fail(fmt::format("lock {}: expected a name, as jobs/nightly, without / at its end "
-                                "and ~ at the beginning of a part",
+        return fail(fmt::format("lock {}: expected a name, as jobs/nightly, that does not end in / "
+                                "and has no part that begins with ~",
                                 asked.name.empty() ? "\"\"" : asked.name),
                     bad_input);
     const auto times = read_lease_arguments(asked.lease);

@@ -55,11 +55,11 @@ std::expected<void, std::string> check_options(const store_arguments& a, const s
     for (const auto& [option, file] :
          {std::pair("--key", &a.key_file), {"--cacert", &a.cacert_file}, {"--cert", &a.cert_file}})
         if (!file->empty() && kind != "raft" && kind != "etcd")
-            return refusal("{} {}: expected --etcd or --raft beside it", option, *file);
+            return refusal("{} {}: requires --etcd or --raft", option, *file);
     if (a.has_natural_names && kind != "zookeeper")
-        return refusal("--natural-names: expected --zookeeper beside it");
+        return refusal("--natural-names: requires --zookeeper");
     if (!a.locks.empty() && kind != "zookeeper")
-        return refusal("--locks {}: expected --zookeeper beside it", a.locks);
+        return refusal("--locks {}: requires --zookeeper", a.locks);
     return {};
 }
 

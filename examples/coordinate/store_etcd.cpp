@@ -3,10 +3,12 @@
 // etcd, by adapt/etcd.hpp.
 
 #include <memory>
+#include <string>
 #include <utility>
 
 #include <coterie/adapt/etcd.hpp>
 
+#include "coordinate/connection.hpp"
 #include "coordinate/store.hpp"
 
 namespace coordinate {
@@ -16,7 +18,11 @@ link_or_error connect_etcd(const store_address& at) {
     options.protocol.user = at.user;
     options.protocol.password = at.password;
     options.security = at.tls;
-    return std::make_unique<coterie::adapt::etcd_link>(std::move(options));
+    auto link = std::make_unique<coterie::adapt::etcd_link>(std::move(options));
+    link->on_warning([is_wanted = at.is_for_watch](const std::string& warning) {
+        if (is_wanted) note(warning);
+    });
+    return link;
 }
 
 }  // namespace coordinate

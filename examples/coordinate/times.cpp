@@ -53,7 +53,7 @@ std::expected<lease_times, std::string> read_lease_arguments(const lease_argumen
         return std::unexpected(
             fmt::format("--wait {}: expected a time, as 500ms, 10s or 1min", a.wait));
     if (!a.wait.empty() && a.tries)
-        return std::unexpected(fmt::format("--wait {}: expected no --try beside it", a.wait));
+        return std::unexpected(fmt::format("--wait {}: cannot be combined with --try", a.wait));
     const auto grace = parse_time(a.grace);
     if (!grace.has_value() || *grace > 1h)
         return std::unexpected(

@@ -102,6 +102,42 @@ std::string counted(bool has_succeeded, int first, int second) {
 
 }  // namespace
 
+TEST_CASE("The versions of etcd whose watches can miss changes get one warning") {
+    const auto warnings_for = [](const std::string& version) {
+        exchange x;
+        x.protocol.check_version("a", x.now, x.out);
+        x.tell(x.sent_one("/v3/maintenance/status"),
+               R"({"header":{"revision":"7"},"version":")" + version + R"("})");
+        x.protocol.check_version("a", x.now, x.out);
+        CHECK(x.sent().empty());
+        CHECK(x.answers().empty());
+        const std::size_t count = x.protocol.take_warnings().size();
+        CHECK(x.protocol.take_warnings().empty());
+        return count;
+    };
+    for (const char* version : {"3.4.0", "3.4.23", "3.4.35", "3.5.0", "3.5.9", "3.5.17"}) {
+        CAPTURE(version);
+        CHECK(warnings_for(version) == 1);
+    }
+    for (const char* version :
+         {"3.4.36", "3.4.100", "3.5.18", "3.6.0-rc.1", "3.10.0", "4.0.0", "", "3.4", "unknown"}) {
+        CAPTURE(version);
+        CHECK(warnings_for(version) == 0);
+    }
+}
+
+TEST_CASE("A server is asked for its version again after an outage, but not after a refusal") {
+    exchange x;
+    x.protocol.check_version("a", x.now, x.out);
+    x.tell(x.sent_one("/v3/maintenance/status"), "", http_kind::unreachable);
+    x.protocol.check_version("a", x.now, x.out);
+    x.tell(x.sent_one("/v3/maintenance/status"),
+           R"({"error":"etcdserver: permission denied","code":7})");
+    x.protocol.check_version("a", x.now, x.out);
+    CHECK(x.sent().empty());
+    CHECK(x.protocol.take_warnings().empty());
+}
+
 TEST_CASE("A lease that is there already is renewed") {
     exchange x;
     x.ask(1, {.what = request::grant, .lease = 5, .ttl = 2s});

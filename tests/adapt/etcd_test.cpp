@@ -5,6 +5,7 @@
 #include <coterie/adapt/etcd.hpp>
 
 #include <algorithm>
+#include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -28,6 +29,7 @@
 #include "support/child_process.hpp"
 #include "support/coordination_suite.hpp"
 #include "support/seed.hpp"
+#include "support/skip.hpp"
 #include "support/thread_bench.hpp"
 
 using namespace coterie;
@@ -337,6 +339,46 @@ TEST_CASE("A watch and a holder are told that etcd was restored from a snapshot"
         b.run_until([&] { return std::ranges::any_of(b.events("watcher"), &event::is_restored); }));
     CHECK(b.watched("watcher", watch).keys().at("s/a").value == "saved");
     b.wait_for("holder", held, event::lost);
+}
+
+TEST_CASE("Tokens repeat after a restore of etcd, unless its revision is raised") {
+    if (!test::has_programs({"etcd", "etcdctl"})) return;
+    const bool raises_revision = GENERATE(false, true);
+    test::etcd_servers etcd(1);
+    const auto next_token = [&etcd] {
+        adapt::coordinator c(std::make_unique<adapt::etcd_link>(), {.servers = etcd.addresses()});
+        return c.lock("door").value().token();
+    };
+    next_token();
+    etcd.etcdctl({"snapshot", "save", etcd.file("snapshot")});
+    next_token();
+    const std::uint64_t last = next_token();
+    etcd.restore(etcd.file("snapshot"));
+    if (raises_revision) {
+        // This is the step of docs/coordination-servers.md for versions without --bump-revision.
+        for (std::uint64_t i = 0; i < last; ++i) etcd.etcdctl({"put", "restored", "x"});
+        etcd.etcdctl({"compact", std::to_string(last)});
+    }
+    CHECK((next_token() > last) == raises_revision);
+}
+
+TEST_CASE("The first watch warns of a version of etcd that can miss changes", "[concurrent]") {
+    if (!test::has_programs({"etcd", "etcdctl"})) return;
+    test::etcd_servers etcd(1, {}, {"--bcrypt-cost", "4"});
+    const std::string status = etcd.ask(0, {.path = "/v3/maintenance/status", .text = "{}"});
+    if (!status.contains(R"("version":"3.4.2)")) return test::skip("it needs etcd 3.4.2x");
+    etcd.add_user("app", {""});
+
+    std::atomic<int> warnings = 0;
+    auto link = std::make_unique<adapt::etcd_link>(user("app"));
+    link->on_warning([&](const std::string& text) {
+        if (text.starts_with(etcd.addresses()[0] + " runs etcd 3.4.2")) ++warnings;
+    });
+    adapt::coordinator c(std::move(link), {.servers = etcd.addresses()});
+    REQUIRE(c.commit({.then = {coordination::put("a", "1")}}).has_value());
+    CHECK(warnings == 0);
+    const auto watch = c.watch({.key = "a"}, [](const auto&) {});
+    CHECK(test::comes_true([&] { return warnings == 1; }));
 }
 
 TEST_CASE("A leader of etcd without a majority renews no lease", "[.sweep]") {

@@ -48,17 +48,16 @@ TEST_CASE("The command line names one store") {
 }
 
 TEST_CASE("Secrets go with the store that asks for them") {
-    CHECK(error_of({.etcd = {"a:1"}, .user = "root"}) == "--user: expected --password too");
-    CHECK(error_of({.etcd = {"a:1"}, .password_file = "p"}) == "--password: expected --user too");
-    CHECK(error_of({.etcd = {"a:1"}, .key_file = "k"}) == "--key k: expected --cert too");
+    CHECK(error_of({.etcd = {"a:1"}, .user = "root"}) == "--user: requires --password");
+    CHECK(error_of({.etcd = {"a:1"}, .password_file = "p"}) == "--password: requires --user");
+    CHECK(error_of({.etcd = {"a:1"}, .key_file = "k"}) == "--key k: requires --cert");
     CHECK(error_of({.zookeeper = {"a:1"}, .key_file = "k"}) ==
-          "--key k: expected --etcd or --raft beside it");
+          "--key k: requires --etcd or --raft");
     CHECK(error_of({.zookeeper = {"a:1"}, .cacert_file = "c"}) ==
-          "--cacert c: expected --etcd or --raft beside it");
+          "--cacert c: requires --etcd or --raft");
     CHECK(error_of({.raft = {"a:1"}, .cacert_file = "c"}) ==
           "--raft: expected all of --cacert, --cert and --key for TLS");
-    CHECK(error_of({.etcd = {"a:1"}, .locks = "kazoo"}) ==
-          "--locks kazoo: expected --zookeeper beside it");
+    CHECK(error_of({.etcd = {"a:1"}, .locks = "kazoo"}) == "--locks kazoo: requires --zookeeper");
     CHECK(error_of({.raft = {"a:1"}, .key_file = "/no/such"}) ==
           "--key /no/such: expected a file that can be read");
 }
@@ -96,7 +95,7 @@ TEST_CASE("The variables of etcdctl do not reach another store") {
     CHECK(login_of({.zookeeper = {"a:1"}, .environment = set}) == " ");
     CHECK(login_of({.raft = {"a:1"}, .environment = set}) == " ");
     CHECK(login_of({.zookeeper = {"a:1"}, .user = "me", .environment = set}) ==
-          "--user: expected --password too");
+          "--user: requires --password");
 }
 
 TEST_CASE("A user is written as for etcdctl") {
@@ -109,7 +108,7 @@ TEST_CASE("A user is written as for etcdctl") {
     CHECK(login("me", {{"ETCDCTL_PASSWORD", "b"}}) == "me b");
     CHECK(login("me:a", {{"ETCDCTL_USER", "root"}, {"ETCDCTL_PASSWORD", "b"}}) == "me a");
     CHECK(login("", {{"ETCDCTL_PASSWORD", "b"}}) == " ");
-    CHECK(login("", {{"ETCDCTL_USER", "me"}}) == "ETCDCTL_USER: expected ETCDCTL_PASSWORD too");
+    CHECK(login("", {{"ETCDCTL_USER", "me"}}) == "ETCDCTL_USER: requires ETCDCTL_PASSWORD");
 }
 
 TEST_CASE("No error repeats a password") {

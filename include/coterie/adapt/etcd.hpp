@@ -13,6 +13,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdio>
 #include <memory>
 #include <optional>
 #include <string>
@@ -25,6 +26,7 @@
 #include <coterie/adapt/httplib_transport.hpp>
 #include <coterie/adapt/protocol_thread.hpp>
 #include <coterie/adapt/store_link.hpp>
+#include <coterie/coordination/request.hpp>
 #include <coterie/core/assert.hpp>
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
@@ -63,13 +65,20 @@ public:
         http_.reset();  // it still posts to the protocol's thread, which does nothing any more
     }
 
+    /// Sets the handler for the warning that a server's version can lose changes of a watch. Each server is checked
+    /// at its first watch. Without a handler the warning goes to stderr. Requires: the link is not open; the handler
+    /// does not throw.
+    void on_warning(callback<void(const std::string&)> handler) { warn_ = std::move(handler); }
+
     /// See `store_link`.
     void know(const std::vector<std::string>& servers) override { servers_ = servers; }
     void open(callback<void(message&&)> on_answer) override;
     void send(const std::string& server, message&& question) override {
         protocol_->post([server, q = std::move(question)](etcd_protocol& p, steady_time now,
                                                           output& out) mutable {
+            const bool is_watch = q.asked.what == coordination::request_kind::poll;
             p.ask(server, std::move(q), now, out);
+            if (is_watch) p.check_version(server, now, out);
         });
     }
     void fail_over(const std::string& server) override {
@@ -92,12 +101,17 @@ private:
         protocol_->post([this, m = std::move(m)](auto& p, steady_time now, output& out) {
             (void)p.receive({}, m, now, out);
             if (m.what == http_kind::line) http_->line_is_read();
+            for (const std::string& warning : p.take_warnings())
+                if (warn_) warn_(warning);
         });
     }
 
     etcd_options options_;
     std::vector<std::string> servers_;
     callback<void(message&&)> on_answer_;
+    callback<void(const std::string&)> warn_ = [](const std::string& warning) {
+        std::fprintf(stderr, "coterie: warning: %s\n", warning.c_str());
+    };
     std::unique_ptr<http_threads<Transport>> http_;
     std::optional<protocol_thread<etcd_protocol>> protocol_;
 };

@@ -13,9 +13,11 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include <coterie/adapt/detail/etcd/calls.hpp>
 #include <coterie/adapt/detail/etcd/questions.hpp>
+#include <coterie/adapt/detail/etcd/version_check.hpp>
 #include <coterie/adapt/detail/etcd/watches.hpp>
 #include <coterie/adapt/etcd_protocol_options.hpp>  // IWYU pragma: export
 #include <coterie/adapt/etcd_requests.hpp>          // IWYU pragma: export
@@ -72,6 +74,14 @@ public:
     void ask(const std::string& server, event question, steady_time now, output& out);
     /// Closes the watches at a server that has stopped responding, and fails their polls. See store_link::fail_over.
     void fail_over(const std::string& server, steady_time now, output& out);
+    /// Asks a server for its version, unless that has been done.
+    void check_version(const std::string& server, steady_time now, output& out) {
+        const detail::etcd_context c = context(now, out);
+        versions_.ask(server, c);
+        pass_on(c);
+    }
+    /// Returns a text for each server that `check_version` has found to lose changes, once.
+    [[nodiscard]] std::vector<std::string> take_warnings() { return versions_.take_warnings(); }
 
     /// Returns counters and state.
     [[nodiscard]] etcd_protocol_status status() const {
@@ -98,6 +108,7 @@ private:
     detail::etcd_calls calls_;
     detail::etcd_questions questions_;
     detail::etcd_watches watches_;
+    detail::etcd_version_check versions_;
 };
 
 static_assert(protocol<etcd_protocol>);
@@ -146,7 +157,7 @@ inline std::optional<steady_time> etcd_protocol::next_deadline() const {
 /// Gives each part what the others have for it, and then sends.
 inline void etcd_protocol::pass_on(const detail::etcd_context& c) {
     for (const detail::etcd_response& r : std::exchange(calls_.responses(), {}))
-        if (!questions_.take(r, c)) watches_.take(r, c);
+        if (!versions_.take(r) && !questions_.take(r, c)) watches_.take(r, c);
     for (const coordination::store_message& m : std::exchange(questions_.lists(), {}))
         watches_.take_list(m, c);
     for (auto& [server, list] : std::exchange(watches_.lists(), {}))
