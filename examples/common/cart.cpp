@@ -60,7 +60,8 @@ private:
 
     result name_replicas(const std::vector<std::string_view>& words) {
         if (!script.replicas.empty()) return std::unexpected("the replicas are named twice");
-        if (words.size() < 2 || words.size() > 9) return std::unexpected("want 1 to 8 replicas");
+        if (words.size() < 2 || words.size() > 9)
+            return std::unexpected("expected 1 to 8 replicas");
         for (const auto name : std::vector(words.begin() + 1, words.end())) {
             if (std::ranges::find(script.replicas, name) != script.replicas.end()) {
                 return std::unexpected(fmt::format("two replicas are called {}", name));
@@ -93,7 +94,7 @@ private:
             groups[*who] = group;
         }
         if (std::ranges::find(groups, -1) != groups.end()) {
-            return std::unexpected("a partition must say where each replica is");
+            return std::unexpected("a partition must list every replica");
         }
         group_ = groups;
         return {};
@@ -102,7 +103,7 @@ private:
     result send(std::size_t from, std::string_view name) {
         const auto to = replica(name);
         if (!to.has_value()) return std::unexpected(to.error());
-        if (*to == from) return std::unexpected("a replica does not send to itself");
+        if (*to == from) return std::unexpected("a replica cannot send to itself");
         if (group_[from] != group_[*to]) {
             return std::unexpected(
                 fmt::format("{} cannot reach {} in this partition", script.replicas[from], name));
@@ -134,7 +135,7 @@ private:
         const bool is_take = words.size() == 4 && words[1] == "take";
         if (!is_remove && !is_put && !is_take) {
             return std::unexpected(
-                "want: NAME put|take ITEM COUNT, NAME remove ITEM, or NAME -> NAME");
+                "expected NAME put|take ITEM COUNT, NAME remove ITEM, or NAME -> NAME");
         }
         step.item = words[2];
         if (is_remove) {
@@ -144,7 +145,8 @@ private:
             const char* const end = words[3].data() + words[3].size();
             const auto [rest, error] = std::from_chars(words[3].data(), end, step.count);
             if (error != std::errc{} || rest != end || step.count < 1 || step.count > 1'000'000) {
-                return std::unexpected(fmt::format("{}: want a count from 1 to 1000000", words[3]));
+                return std::unexpected(
+                    fmt::format("{}: expected a count from 1 to 1000000", words[3]));
             }
         }
         script.steps.push_back(std::move(step));
@@ -175,7 +177,7 @@ std::string differences(const amounts& meant, const amounts& found) {
         if (more < 0) note(-more, item, "lost");
         if (more > 0) note(more, item, "too many");
     }
-    return text.empty() ? "as meant" : text;
+    return text.empty() ? "as intended" : text;
 }
 
 }  // namespace
@@ -191,7 +193,7 @@ std::expected<cart_script, cart_error> read_cart_script(std::string_view text) {
         if (!read.has_value() && (plain == written || !reader.read(written, line).has_value()))
             return std::unexpected(cart_error{line, read.error()});
         if (reader.script.steps.size() > 100'000)
-            return std::unexpected(cart_error{line, "too many steps; want 100000 at most"});
+            return std::unexpected(cart_error{line, "too many steps; expected at most 100000"});
         text.remove_prefix(end == std::string_view::npos ? text.size() : end + 1);
     }
     if (reader.script.steps.empty())
@@ -242,15 +244,15 @@ std::string describe_cart_outcome(const cart_outcome& o) {
     for (const auto* cart : {&o.meant, &o.last_writer_wins, &o.siblings, &o.counters}) {
         for (const auto& [item, count] : *cart) items.insert(item);
     }
-    std::string text = fmt::format("   {:<20} {:>7} {:>18} {:>10} {:>10}\n", "item", "meant",
+    std::string text = fmt::format("   {:<20} {:>8} {:>18} {:>10} {:>10}\n", "item", "intended",
                                    "last writer wins", "siblings", "counters");
     for (const auto& item : items) {
-        text += fmt::format("   {:<20} {:>7} {:>18} {:>10} {:>10}\n", for_terminal(item),
+        text += fmt::format("   {:<20} {:>8} {:>18} {:>10} {:>10}\n", for_terminal(item),
                             amount_of(o.meant, item), amount_of(o.last_writer_wins, item),
                             amount_of(o.siblings, item), amount_of(o.counters, item));
     }
     text += fmt::format("\n   last writer wins   {}\n", differences(o.meant, o.last_writer_wins));
-    text += fmt::format("   siblings           {}, after somebody merged {} version{}\n",
+    text += fmt::format("   siblings           {}, after a client merged {} version{}\n",
                         differences(o.meant, o.siblings), o.versions, o.versions == 1 ? "" : "s");
     text += fmt::format("   counters           {}\n", differences(o.meant, o.counters));
     return text;

@@ -21,7 +21,7 @@ inline constexpr const char* example_cart_script =
     "\n"
     "alice put apples 3\n"
     "alice put pears 2\n"
-    "sync                          # everybody who can reach each other\n"
+    "sync                          # all replicas that can reach each other\n"
     "\n"
     "partition alice | bob carol   # the network breaks\n"
     "alice remove pears\n"

@@ -202,7 +202,7 @@ explanation explain(const id::uuid& x) {
 
 std::string draw(const explanation& e) {
     std::string text = fmt::format("{}\n{}", e.text, e.kind);
-    if (e.time) text += fmt::format(", made at {}", time_text(*e.time));
+    if (e.time) text += fmt::format(", created at {}", time_text(*e.time));
     if (e.is_future) text += ", which is in the future";
     text += '\n';
     if (total_bits(e) > 0) text += '\n' + draw_bits(e);

@@ -101,7 +101,7 @@ explanation explain(const id::snowflake<Layout>& x) {
         return {.kind = fmt::format("sequential, {}", Layout::name),
                 .text = x.to_string(),
                 .time = {},
-                .fields = {{"number", 0, x.to_string(), "counted up, not made of a time"}},
+                .fields = {{"number", 0, x.to_string(), "a counter, without a timestamp"}},
                 .bytes = {},
                 .notes = {fmt::format("Snowflakes of {} start at {}", Layout::name,
                                       first_snowflake<Layout>())}};

@@ -127,14 +127,14 @@ struct window {
 };
 
 std::string recovery_of(const overload_outcome& outcome) {
-    if (!outcome.recovered_after.has_value()) return "not at all";
+    if (!outcome.recovered_after.has_value()) return "never";
     return fmt::format("{} s", outcome.recovered_after->count());
 }
 
 load_picture picture_of(const overload_options& options, std::span<const herd_run> runs) {
     const window w(options);
     load_picture picture{
-        .title = fmt::format("Requests that reach a server which stands still for {} s",
+        .title = fmt::format("Requests that reach a server that stalls for {} s",
                              options.stands_still.count()),
         .caption =
             "Dashed: the server's capacity. Right: the time from the end of the outage until 90 % "
@@ -154,7 +154,7 @@ load_picture picture_of(const overload_options& options, std::span<const herd_ru
 }  // namespace
 
 std::string herd_policy::describe() const {
-    std::string text = backoff == "at-once"    ? "again at once"
+    std::string text = backoff == "at-once"    ? "immediate retry"
                        : backoff == "constant" ? "constant delay"
                        : backoff == "none"     ? "no jitter"
                                                : backoff + " jitter";
@@ -211,20 +211,20 @@ std::string draw_herd(const overload_options& options, std::span<const herd_run>
     const double slices_a_second = static_cast<double>(1s / overload_outcome::slice);
     std::size_t width = 0;
     for (const herd_run& run : runs) width = std::max(width, run.policy.describe().size());
-    std::string text =
-        fmt::format("   {:{}}  {:<{}}{:<{}}{:<{}}  recovered after   requests a call\n", "", width,
-                    "before", w.outage_begins - w.first, "off", w.outage_ends - w.outage_begins,
-                    "up again", w.last - w.outage_ends);
+    std::string text = fmt::format("   {:{}}  {:<{}}{}{:<{}}    recovery time  requests per call\n",
+                                   "", width, "before", w.outage_begins - w.first,
+                                   outage_heading(w.outage_ends - w.outage_begins), "after",
+                                   w.last - w.outage_ends);
     for (const herd_run& run : runs) {
         text += fmt::format("   {:{}}  ", run.policy.describe(), width);
         for (std::size_t s = w.first; s < w.last; ++s)
             text += load_bar(run.outcome.requests[s], most);
-        text += fmt::format("  {:>15} {:>17.2f}\n", recovery_of(run.outcome),
+        text += fmt::format("  {:>15} {:>18.2f}\n", recovery_of(run.outcome),
                             run.outcome.requests_a_call);
     }
     text += fmt::format(
-        "\n   A column is {} ms; the highest is {:.0f} requests a second, of which the server can "
-        "do {:.0f}.\n",
+        "\n   Each bar is {} ms. The highest is {:.0f} requests per second, and the server handles "
+        "{:.0f}.\n",
         overload_outcome::slice / 1ms, most * slices_a_second,
         static_cast<double>(1s / options.work));
     return text;

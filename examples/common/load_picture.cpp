@@ -17,6 +17,11 @@ unsigned load_picture::peak() const {
     return most;
 }
 
+std::string outage_heading(std::size_t bars) {
+    const std::string word = "outage ";
+    return bars < word.size() ? std::string(bars, '^') : fmt::format("{:<{}}", word, bars);
+}
+
 const char* load_bar(unsigned requests, unsigned peak) {
     constexpr std::array bars{"▁", "▂", "▃", "▄", "▅", "▆", "▇", "█"};
     if (requests == 0) return " ";

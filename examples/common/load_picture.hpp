@@ -37,6 +37,9 @@ struct load_picture {
 /// Returns the character whose height shows `requests`. Only zero is blank.
 [[nodiscard]] const char* load_bar(unsigned requests, unsigned peak);
 
+/// Returns the heading over the bars of an outage, as wide as these are.
+[[nodiscard]] std::string outage_heading(std::size_t bars);
+
 /// Draws all rows to one scale. The time counts from the start of the outage.
 [[nodiscard]] std::string load_svg(const load_picture& picture);
 

@@ -197,7 +197,7 @@ public:
 
     std::string run() {
         report_ = fmt::format(
-            "{} nodes, seed {}. A column for each node: how many items its set has.\n\n",
+            "{} nodes, seed {}. Each node's column shows the number of items in its OR-Set.\n\n",
             options_.nodes, options_.seed);
         report_ += fmt::format("{:>8}", "time");
         for (const std::string& name : names_) report_ += fmt::format("{:>5}", name);
@@ -262,18 +262,19 @@ private:
 
     void tell_write(node_id at, const std::string& value, const outcome& o) {
         const std::string who =
-            fmt::format("{} adds item {}; register := {}", names_[at], value, value);
+            fmt::format("{} adds item {} and writes {} to the register", names_[at], value, value);
         if (o.done) {
             acknowledged_ = value;
             ++acknowledged_writes_;
-            return tell(fmt::format("{}, a majority has it", who));
+            return tell(fmt::format("{}: acknowledged", who));
         }
-        tell(fmt::format("{}, {} of {} answer: {}", who, o.answers, options_.nodes,
-                         o.may_have_stored ? "not known" : "refused"));
+        tell(fmt::format("{}: {}, as {} of {} nodes respond", who,
+                         o.may_have_stored ? "outcome unknown" : "rejected", o.answers,
+                         options_.nodes));
     }
 
     void sum_up() {
-        std::string read = "nobody answers";
+        std::string read = "nothing, since no majority responds";
         for (node_id id = 0; id < options_.nodes; ++id)
             world_.on<store_node>(id, [&](store_node& node) {
                 node.operate(nullptr, [&](const outcome& o) {
@@ -289,9 +290,9 @@ private:
                                 [&](const kept& k) { return k.items.contains(item); });
         });
         report_ += fmt::format(
-            "\nThe sets: {} items were added, in any part of the network; {}, {} lost.\n"
-            "The register: {} was the last to be acknowledged; a majority reads {}.\n",
-            added_.size(), same ? "all nodes have the same" : "the nodes differ", lost,
+            "\nOR-Set: {} items were added, on any side of a partition; {}, and {} were lost.\n"
+            "Register: the last acknowledged write is {}, and a quorum read returns {}.\n",
+            added_.size(), same ? "all replicas are equal" : "the replicas differ", lost,
             acknowledged_.empty() ? "nothing" : acknowledged_, read);
     }
 

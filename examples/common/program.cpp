@@ -10,6 +10,8 @@
 
 #include <fmt/format.h>
 
+#include <coterie/version.hpp>
+
 #include "common/arguments.hpp"
 #include "common/help.hpp"
 
@@ -98,8 +100,7 @@ private:
         for (const CLI::Option* option : options_)
             for (const CLI::Option* other : option->get_needs())
                 if (option->count() > 0 && other->count() == 0)
-                    return fmt::format("{}: expected {} too", name_in_use(*option),
-                                       other->get_name());
+                    return fmt::format("{}: requires {}", name_in_use(*option), other->get_name());
         return {};
     }
 
@@ -107,7 +108,7 @@ private:
         for (const CLI::Option* option : options_)
             for (const CLI::Option* other : option->get_excludes())
                 if (option->count() > 0 && other->count() > 0)
-                    return fmt::format("{}: expected no {} beside it", name_in_use(*option),
+                    return fmt::format("{}: cannot be combined with {}", name_in_use(*option),
                                        name_in_use(*other));
         return {};
     }
@@ -124,7 +125,7 @@ private:
         const CLI::Option& option = **named;
         const std::string name = name_in_use(option);
         if (dynamic_cast<const CLI::ArgumentMismatch*>(&error) != nullptr)
-            return option.count() > 1 ? fmt::format("{}: expected once", name)
+            return option.count() > 1 ? fmt::format("{}: given more than once", name)
                                       : fmt::format("{}: expected a value after it", name);
         for (const std::string& value : option.results()) {
             // As the checks of arguments.hpp say it.
@@ -157,6 +158,9 @@ void set_common_rules(CLI::App& app) {
 
 std::optional<int> parse(CLI::App& app, int argc, char** argv) {
     set_help(app, argc > 0 ? argv[0] : "");
+    app.set_version_flag("--version",
+                         fmt::format("{} (coterie) {}", app.get_name(), COTERIE_VERSION),
+                         "Print the version and exit");
     set_common_rules(app);
     try {
         app.parse(argc, argv);

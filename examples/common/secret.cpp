@@ -75,11 +75,10 @@ std::expected<std::string, std::string> read_secret(const std::string& option,
         return std::unexpected(name + ": " + error.what());
     }
     if (text->find_first_not_of(" \t\r\n") == std::string::npos)
-        return std::unexpected(name + ": expected a secret in it; it is empty");
+        return std::unexpected(name + ": the file is empty; expected a secret");
     if (is_exposed(path))
-        return std::unexpected(name + ": expected a file that not everybody can read; chmod 600 " +
-                               path + ", mount it with defaultMode 0440, or set " + allow_readable +
-                               "=1");
+        return std::unexpected(name + ": the file is world-readable; chmod 600 " + path +
+                               ", mount it with defaultMode 0440, or set " + allow_readable + "=1");
     return *std::move(text);
 }
 

@@ -52,7 +52,7 @@ std::string draw_delays(const examples::overload_options& options,
                      seconds_text(longest), seconds_text(drawn.front()), seconds_text(total));
     }
     return text +
-           fmt::format("\n   The shortest and the longest delay are those that {} clients drew.\n",
+           fmt::format("\n   The shortest and the longest delay are taken from {} clients.\n",
                        options.clients);
 }
 

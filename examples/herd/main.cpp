@@ -92,11 +92,10 @@ int run(int argc, char** argv) {
          .details = "It compares retry policies: exponential backoff with jitter, retry budgets, "
                     "circuit breakers, throttling and hedged requests. It shows the request rate "
                     "over time, and how long the server takes to recover.\n"
-                    "In the scene stall, the server stands still while calls arrive at random "
-                    "times. Budgets and gates help there, and jitter does not. "
-                    "In the scene reconnect, all clients lose their server at once, which shows "
-                    "the gain of jitter. "
-                    "Its defaults are --base 1000 and --attempts 1000.",
+                    "With --scene stall, the server stalls while calls arrive at random times. "
+                    "Budgets and admission control help there, and jitter does not. With --scene "
+                    "reconnect, all clients lose their server at once, and jitter helps. The "
+                    "defaults of that scene are --base 1000 and --attempts 1000.",
          .example = "herd --policy full --budget ratio --gate breaker"});
     examples::overload_options options;
     examples::herd_policy policy;
@@ -139,7 +138,7 @@ int run(int argc, char** argv) {
     own(app.add_flag("--hedges", policy.hedges,
                      "send a hedged request after 50 ms without a response"));
     own(app.add_flag("--delays", prints_delays,
-                     "print the delays of the policy, and play no scene"));
+                     "print the delays of the policy instead of simulating a scene"));
     app.add_option("--clients", options.clients, "number of clients")
         ->check(examples::between(1U, 100'000U))
         ->capture_default_str();
@@ -160,8 +159,8 @@ int run(int argc, char** argv) {
         policy.base_ms = std::min(reconnect_base_ms, policy.cap_ms);
     if (is_reconnect && app.count("--attempts") == 0) policy.attempts = most_attempts;
     if (policy.cap_ms < policy.base_ms) {
-        fmt::print(stderr, "herd: --cap {}: expected {} ms or more, as --base has\n", policy.cap_ms,
-                   policy.base_ms);
+        fmt::print(stderr, "herd: --cap {}: expected {} ms or more, the value of --base\n",
+                   policy.cap_ms, policy.base_ms);
         return bad_input;
     }
     const auto warn_if_given = [&](std::initializer_list<const char*> ignored,
@@ -198,7 +197,7 @@ int run(int argc, char** argv) {
         fmt::print("{}", draw_herd(options, runs));
         if (is_comparison)
             fmt::print(
-                "   These clients are never in step, so jitter gains nothing. To see its gain: "
+                "   These clients are not synchronized, so jitter does not help. Compare with: "
                 "herd --scene reconnect\n");
         if (!svg.empty()) examples::write_file(svg, herd_svg(options, runs));
     }

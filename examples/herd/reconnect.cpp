@@ -38,7 +38,7 @@ constexpr std::chrono::seconds drawn_after_outage(30);
 std::size_t slice_of(nanoseconds time) { return static_cast<std::size_t>(time / slice); }
 
 std::string result_of(const reconnect_run& run) {
-    if (!run.all_connected_after) return "not at all";
+    if (!run.all_connected_after) return "never";
     return fmt::format("{:.0f} s", run.all_connected_after->count());
 }
 
@@ -120,13 +120,13 @@ std::string draw_reconnect(const examples::overload_options& options,
 
     const auto line = [&](const auto& name, const auto& bars, const auto& connected,
                           const auto& highest, const auto& each) {
-        return fmt::format("   {:{}}  {}  {:>19}  {:>13}  {:>17}\n", name, width, bars, connected,
+        return fmt::format("   {:{}}  {}  {:>19}  {:>15}  {:>19}\n", name, width, bars, connected,
                            highest, each);
     };
-    const std::string phases = fmt::format("{0:<{1}.{1}}{2:<{3}}", "off", outage_columns,
-                                           "up again", columns - outage_columns);
+    const std::string phases = examples::outage_heading(outage_columns) +
+                               fmt::format("{:<{}}", "after", columns - outage_columns);
     std::string text =
-        line("", phases, "all connected after", "peak a second", "attempts a client");
+        line("", phases, "all connected after", "peak per second", "attempts per client");
     for (const reconnect_run& run : runs) {
         std::string bars;
         for (std::size_t column = 0; column < columns; ++column) {
@@ -139,8 +139,8 @@ std::string draw_reconnect(const examples::overload_options& options,
                  fmt::format("{:.2f}", run.attempts_per_client));
     }
     return text + fmt::format(
-                      "\n   A column is {} ms, and shows its busiest {} ms. The server accepts {} "
-                      "connections a second, and queues {}.\n",
+                      "\n   Each bar is the busiest {1} ms of {0} ms. The server accepts {2} "
+                      "connections per second, and queues {3}.\n",
                       (slice * slices_per_column).count(), slice.count(),
                       std::chrono::seconds(1) / options.work, listen_backlog);
 }

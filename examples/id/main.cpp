@@ -132,12 +132,13 @@ bool print_verdict(std::string_view text, const id_tool::verdict& v, style how) 
         return true;
     }
     const bool ambiguous = v.candidates.size() > 1;
-    if (ambiguous) fmt::print("{}   could be any of {}:\n", text, v.candidates.size());
+    if (ambiguous) fmt::print("{}   has {} possible formats:\n", text, v.candidates.size());
     for (const auto& e : v.candidates) {
         fmt::print("{}{}\n", ambiguous ? std::string("   ") : fmt::format("{:<36} ", e.text),
                    examples::summary(e));
     }
-    if (ambiguous && how == style::drawings) fmt::print("\n--kind NAME draws one of them.\n");
+    if (ambiguous && how == style::drawings)
+        fmt::print("\nPass --kind NAME to see the bits of one format.\n");
     return true;
 }
 
@@ -201,7 +202,8 @@ int explain(const std::vector<std::string>& arguments, const question& q, bool j
 }
 
 void print_layouts() {
-    fmt::print("{:<14} {:<25} {:<25} {}\n", "layout", "first", "last", "fields, from the top");
+    fmt::print("{:<14} {:<25} {:<25} {}\n", "layout", "first", "last",
+               "fields, from the highest bit");
     examples::for_each_layout([]<class Layout>() {
         using snowflake = examples::id::snowflake<Layout>;
         std::string fields;
@@ -303,8 +305,8 @@ int run(int argc, char** argv) {
              "of psql or mysql. Quotes, UUID(...) and ObjectId(...) are stripped.\n"
              "In a table or a JSON object, the ids are in the columns named like id, uuid or "
              "order_id. A row without such a column is an error. Up to 20 lines of text above the "
-             "header are skipped as a title, with a warning. A line is no title if a word in it is "
-             "nearly an id, or if it is the first line and one word in lower case.\n"
+             "header are skipped as a title, with a warning. A line does not count as a title if "
+             "it has a malformed id. Nor does a first line that is one word in lower case.\n"
              "Under a pandas header without names, such as \",0\", the labelled columns are read, "
              "and the index only if it looks like ids. Without a header, every cell is an id, and "
              "any number is a valid Snowflake. A number that may be a label or an index causes a "

@@ -233,9 +233,8 @@ int mint_snowflakes(const mint_request& r) {
     }
     const bool is_there = std::filesystem::exists(r.mark);
     if (r.is_new_mark && is_there)
-        return complain(
-            fmt::format("--new-mark: {} is there already; leave --new-mark out", r.mark),
-            bad_input);
+        return complain(fmt::format("--new-mark: {} already exists; omit --new-mark", r.mark),
+                        bad_input);
     if (!r.is_new_mark && !is_there)
         return complain(fmt::format("--mark {}: no such file; --new-mark makes it", r.mark),
                         bad_input);

@@ -89,7 +89,7 @@ read_result read_object_id(std::string_view text) {
                        .time = seconds_since_1970(seconds),
                        .fields = {{"timestamp", 32, std::to_string(seconds), "s since 1970"},
                                   {"process", 40, "0x" + examples::hex(bytes.subspan(4, 5)),
-                                   "random, or a machine's"},
+                                   "random, or a machine id"},
                                   {"counter", 24, "0x" + examples::hex(bytes.subspan(9)), {}}},
                        .bytes = {bytes.begin(), bytes.end()},
                        .notes = {}};
@@ -134,7 +134,7 @@ explanation without_time(std::string kind, std::string_view text) {
             .time = {},
             .fields = {},
             .bytes = {},
-            .notes = {"only its length and its characters say so"}};
+            .notes = {"recognized only by its length and its characters"}};
 }
 
 // Source: paralleldrive/cuid2, with its default length.

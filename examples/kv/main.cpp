@@ -60,9 +60,9 @@ int run(int argc, char** argv) {
         for (const CLI::Option* option : app.get_options())
             if (option->count() > 0)
                 return kv::fail(
-                    fmt::format(
-                        "{}: expected no command with this option of a node; see kv {} --help",
-                        option->get_name(), app.get_subcommands().front()->get_name()),
+                    fmt::format("{}: this option starts a node, and cannot be combined with a "
+                                "command; see kv {} --help",
+                                option->get_name(), app.get_subcommands().front()->get_name()),
                     examples::bad_input);
         return chosen();
     }

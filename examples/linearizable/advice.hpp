@@ -14,7 +14,7 @@ namespace linearizable_tool {
     std::string field = error.field;
     if (field.find_first_of(" $&;|<>()*?#") != std::string::npos) field = "'" + field + "'";
     const std::string ignore =
-        "if the lines are in order, say --ignore-field " + (field.empty() ? "time" : field);
+        "if the lines are in order, pass --ignore-field " + (field.empty() ? "time" : field);
     switch (error.code) {
         case not_an_event:
         case no_events:
@@ -31,7 +31,7 @@ namespace linearizable_tool {
         case no_operations: return "check that it is the right file";
         case unknown_drain: return "remove it and what follows";
         case unknown_field:
-            return "rename it to value or key, or say --ignore-field " +
+            return "rename it to value or key, or pass --ignore-field " +
                    (field.empty() ? "NAME" : field) + " if it does not matter";
         case duplicate_field: return "remove one of them";
         case unreadable_time: return "expected a number or ISO 8601; " + ignore;

@@ -143,13 +143,15 @@ private:
         fmt::print("   events read: {}{}\n", of_clients,
                    recorded.is_ordered_by_time ? ", ordered by their times" : "");
         if (recorded.is_ordered_by_lines_alone && check::client_numbers(recorded).size() > 1)
-            fmt::print("   no times confirm the order of the lines; concatenated logs need them\n");
+            fmt::print(
+                "   the events are taken in the order of their lines; concatenated logs need "
+                "timestamps\n");
         if (const auto others = std::ssize(recorded.events) - of_clients; others != 0)
-            fmt::print("   events of the nemesis, skipped: {}\n", others);
+            fmt::print("   nemesis events skipped: {}\n", others);
         if (recorded.skipped_lines != 0)
             fmt::print("   lines that are not events: {}\n", recorded.skipped_lines);
         if (!recorded.skipped_fields.empty())
-            fmt::print("   fields that are not read: {}\n",
+            fmt::print("   fields skipped: {}\n",
                        coterie::clipped(fmt::to_string(fmt::join(recorded.skipped_fields, ", ")),
                                         longest_line));
     }
@@ -246,7 +248,8 @@ private:
                 if (check::is_linearizable(h, check::recorded_unordered_queue(), given_->limits) ==
                     check::answer::yes)
                     fmt::print(
-                        "   If elements may come in any order, it is: --object unordered-queue.\n");
+                        "   It is linearizable if the order of elements is free: pass --object "
+                        "unordered-queue.\n");
         }
         if (!given_->svg.empty()) pictures_.push_back(std::move(drawn));
     }
@@ -265,8 +268,10 @@ private:
                        op.input.call.value == found;
             });
             if (!is_known && found != m.each.at_first)
-                return fmt::print("   Nobody wrote {}. If it was there at first, say --initial.\n",
-                                  coterie::clipped(found->text(), longest_line));
+                return fmt::print(
+                    "   No operation wrote {}. If that is the initial value, pass it to "
+                    "--initial.\n",
+                    coterie::clipped(found->text(), longest_line));
         }
     }
 
@@ -285,11 +290,10 @@ std::string contradiction_in(const options& given) {
     if (std::ranges::count(given.files, "-") > 1) return "-: expected standard input once";
     for (const std::string& name : given.ignored_fields)
         if (name == "process" || name == "type" || name == "f" || name == "value")
-            return fmt::format("--ignore-field {}: expected a field that a verdict can do without",
-                               name);
+            return fmt::format("--ignore-field {}: the check needs this field", name);
     for (const std::string& file : given.files)
         if (std::error_code unknown; std::filesystem::equivalent(file, given.svg, unknown))
-            return fmt::format("--svg {}: expected another file than a history", given.svg);
+            return fmt::format("--svg {}: would overwrite a history", given.svg);
     return {};
 }
 

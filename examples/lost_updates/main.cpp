@@ -198,9 +198,9 @@ void print(const std::string& title, const std::vector<line>& lines) {
         const bool is_seen = l.seen.find("blue") != l.seen.npos;
         const bool is_kept = l.in_the_end.find("blue") != l.in_the_end.npos;
         fmt::print("  {:<34}  {:<16}  {:<10}  {}\n", l.settings, l.told, l.seen,
-                   !is_kept  ? "for ever"
+                   !is_kept  ? "permanently"
                    : is_seen ? "no"
-                             : "for a while");
+                             : "temporarily");
     }
 }
 
@@ -214,20 +214,20 @@ int run(int argc, char** argv) {
                          "runs with settings that keep the write.",
               .example = "lost_updates"});
     if (const auto status = examples::parse(app, argc, argv)) return *status;
-    fmt::print("Three of five nodes have a key, and it is red. A client makes it blue.\n\n");
-    fmt::print("  {:<34}  {:<16}  {:<10}  {}\n", "settings", "client was told", "read later",
-               "lost");
-    print("One replica misses the write, and is read.",
+    fmt::print("A key has the value red on three of five nodes. A client then writes blue.\n\n");
+    fmt::print("  {:<34}  {:<16}  {:<10}  {}\n", "settings", "client's result", "later read",
+               "write lost");
+    print("One replica misses the write, and then serves a read.",
           {miss_a_write("R=1, W=1", 1, 1), miss_a_write("R=2, W=2", 2, 2)});
-    print("Two replicas are cut off from all others. Both sides are used.",
+    print("A partition cuts off two replicas, and clients use both sides.",
           {part("sloppy, R=2, W=2", 0), part("sloppy, R=2, W=2, PR=2, PW=2", 2)});
-    print("A replica is cut off, takes the write, and loses its disk.",
+    print("A replica is cut off, accepts the write, and loses its disk.",
           {lose_a_disk("W=1", 1), lose_a_disk("W=2", 2)});
-    print("Who wrote red has a clock that is 400 ms ahead.",
+    print("The node that wrote red has a clock that is 400 ms ahead.",
           {disagree_on_the_time<one_value>("last writer wins", false),
-           disagree_on_the_time<one_value>("last writer wins, it reads first", true),
+           disagree_on_the_time<one_value>("last writer wins, after a read", true),
            disagree_on_the_time<all_values>("siblings", false)});
-    print("All replicas are out of reach for two hours. Others stand in.",
+    print("All replicas are unreachable for two hours, and fallback nodes keep hints.",
           {stay_away("sloppy, W=2, hints for 1 hour", 1h),
            stay_away("sloppy, W=2, hints for 3 hours", 3h)});
     return 0;

@@ -48,22 +48,22 @@ void run_in_world(std::uint64_t seed) {
     const auto show = [&] { fmt::print("\n{}\n", table_text(nodes["a"]->rows(), colours::none)); };
 
     for (const char* name : {"a", "b", "c", "d", "e"}) net.add(name, run);
-    tell("a meets the others", 10s);
+    tell("a joins the other nodes", 10s);
     show();
     world.crash(c);
     tell("c crashes", 20s);
     show();
     world.restart(c);
-    tell("c starts anew", 10s);
+    tell("c restarts", 10s);
     world.cut(b, d);
-    tell("nothing passes from b to d", 20s);
+    tell("the link from b to d drops all messages", 20s);
     show();
     world.heal();
-    tell("the link is whole again", 10s);
+    tell("the link works again", 10s);
     world.pause(e);
-    tell("e stands still", 20s);
+    tell("e is paused", 20s);
     world.resume(e);
-    tell("e goes on", 10s);
+    tell("e resumes", 10s);
     world.on<coterie::sim::host>(c, [](coterie::host& node) { node.leave(2s); });
     tell("c leaves", 2s);
     show();

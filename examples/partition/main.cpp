@@ -53,7 +53,7 @@ int play(const examples::partition_options& options, const std::string& svg) {
     trace::trace recorder;
     fmt::print("{}", examples::play_partition(options, &recorder));
     examples::write_file(svg, examples::draw_faults(options, recorder));
-    fmt::print("\nWhat happens around each fault is drawn in {}\n", examples::for_terminal(svg));
+    fmt::print("\nThe messages around each fault are drawn in {}\n", examples::for_terminal(svg));
     return 0;
 }
 
@@ -116,7 +116,8 @@ int run(int argc, char** argv) {
             action));
     }
     if (options.faults.faults.empty())
-        fmt::print(stderr, "partition: {}: playing without faults; write one as: at 3s crash n1\n",
+        fmt::print(stderr,
+                   "partition: {}: running without faults; a fault looks like: at 3s crash n1\n",
                    examples::for_terminal(script));
     if (examples::length_of(options) > std::chrono::minutes(10))
         return fail("the script goes on for longer than ten minutes");

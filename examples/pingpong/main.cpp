@@ -43,7 +43,8 @@ void run_in_world(std::uint64_t seed) {
     fmt::print("         --- b crashes\n");
     world.crash(1);
     world.run_for(1s);
-    fmt::print("         --- b starts anew, with its records\n");
+    fmt::print(
+        "         --- b restarts with its stored counter; each line shows its node's uptime\n");
     world.restart(1);
     world.run_for(1500ms);
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSL-1.0
 
+#include <cstddef>
 #include <string>
 #include <string_view>
 #include <tuple>
@@ -14,6 +15,7 @@
 #include <coterie/quorum/node_set.hpp>
 #include <coterie/quorum/nrw.hpp>
 
+#include "common/help.hpp"
 #include "common/text_input.hpp"
 #include "quorum/cluster.hpp"
 #include "quorum/commands.hpp"
@@ -23,6 +25,8 @@ namespace {
 
 using namespace coterie::quorum;
 using nlohmann::ordered_json;
+
+constexpr std::size_t line_width = 100;
 
 ordered_json to_json(const nrw& c) { return {{"n", c.n}, {"r", c.r}, {"w", c.w}}; }
 
@@ -58,21 +62,33 @@ void print_json(const check_request& q, const findings& found) {
     fmt::print("{}\n", json.dump(2));
 }
 
+const char* explain(read_guarantee guarantee) {
+    switch (guarantee) {
+        case read_guarantee::eventual: return "a read can miss an acknowledged write";
+        case read_guarantee::regular:
+            return "a read sees every acknowledged write, often called strong";
+        default: return "reads and writes are linearizable";
+    }
+}
+
 void print_numbers(const check_request& q) {
     const nrw& c = q.sizes;
-    fmt::print("reads are            {}\n", describe(c.guarantee(q.use)));
-    fmt::print("failures tolerated   {} by reads, {} by writes\n", c.read_failures_tolerated(),
+    const read_guarantee guarantee = c.guarantee(q.use);
+    fmt::print("consistency          {}: {}\n", describe(guarantee), explain(guarantee));
+    fmt::print("failures tolerated   {} for reads, {} for writes\n", c.read_failures_tolerated(),
                c.write_failures_tolerated());
-    fmt::print("availability         {:.9f} of reads, {:.9f} of writes, each node {}\n",
-               c.read_availability(q.up), c.write_availability(q.up), q.up);
-    fmt::print("misses last write    {:.6g}, if it goes no further\n", c.miss_probability());
+    fmt::print(
+        "availability         {:.9f} for reads, {:.9f} for writes, with {} for each replica\n",
+        c.read_availability(q.up), c.write_availability(q.up), q.up);
+    fmt::print("stale reads          {:.6g}% while the last write is on only W primary replicas\n",
+               100 * c.miss_probability());
 }
 
 void check_home_answers(const check_request& q) {
     for (const auto& [option, home, all] :
          {std::tuple{'r', q.use.pr, q.sizes.r}, {'w', q.use.pw, q.sizes.w}}) {
         if (home > 0 && !q.use.sloppy)
-            throw bad_argument(fmt::format("--p{}: expected --sloppy too", option));
+            throw bad_argument(fmt::format("--p{}: requires --sloppy", option));
         if (home > all) {
             throw bad_argument(
                 fmt::format("--p{0} {1}: expected 0 to {2}, the value of -{0}", option, home, all));
@@ -105,8 +121,10 @@ int check(const check_request& q) {
     } else {
         fmt::print("{}\n", q.sizes);
         print_numbers(q);
-        for (const finding& f : found)
-            fmt::print("\n{}: {}\n  {}\n", is_fault(f.kind) ? "FAULT" : "note", f.kind, f);
+        for (const finding& f : found) {
+            const std::string text = fmt::format("{}: {}", is_fault(f.kind) ? "FAULT" : "note", f);
+            fmt::print("\n{}\n", examples::wrapped(text, line_width));
+        }
     }
     return found.has_fault() ? has_fault : 0;
 }

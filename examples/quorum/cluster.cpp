@@ -190,10 +190,10 @@ quorum::workload cluster_options::workload_of(const std::vector<std::string>& na
                             std::round(time_in("--latency", text, value) * 1e9)));
                     });
     if (latencies.empty() && objective == "latency") {
-        throw bad_argument("--objective latency: expected --latency too");
+        throw bad_argument("--objective latency: requires --latency");
     }
     if (latencies.empty() && !max_latency.empty()) {
-        throw bad_argument("--max-latency: expected --latency too");
+        throw bad_argument("--max-latency: requires --latency");
     }
     if (!reads.empty()) {
         work.reads.clear();
@@ -209,7 +209,7 @@ quorum::limits cluster_options::limits() const {
     if ((objective == "load" && max_load > 0) || (objective == "network" && max_network_load > 0) ||
         (objective == "latency" && !max_latency.empty())) {
         throw bad_argument(fmt::format(
-            "--max-{}: limits the objective itself; expected another --objective, or no limit",
+            "--max-{}: limits the objective itself; choose another --objective, or drop the limit",
             objective));
     }
     quorum::limits within{.resilience = may_fail};

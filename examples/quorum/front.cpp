@@ -68,7 +68,8 @@ void print_table(const staleness_request& q, const delay_files& files,
         fmt::print(" {} {:1}  {:1}   {:8.2f} ms    {:8.2f} ms          {:8.2f} ms\n",
                    p.is_best ? '*' : ' ', p.sizes.r, p.sizes.w, p.read, p.write, p.fresh_after);
     }
-    fmt::print("\n * no other one is as good in all three\n");
+    fmt::print(
+        "\n * on the Pareto front: no other R and W is at least as good in all three columns\n");
 }
 
 /// A row for each R and W: bars for what a read takes and then a write, and a mark when all see the write. Nothing is

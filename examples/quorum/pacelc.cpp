@@ -99,11 +99,16 @@ int show_pacelc(const pacelc_request& q) {
         fmt::print(stderr, "quorum: {}\n", report.error());
         return bad_input;
     }
-    if (q.json)
+    if (q.json) {
         fmt::print("{}\n", to_json(*report).dump(2));
-    else
-        fmt::print("a message takes {:g} ms within a zone and {:g} ms between zones\n{}", q.within,
-                   q.across, coterie::to_string(*report));
+        return 0;
+    }
+    fmt::print("A message takes {:g} ms within a zone, and {:g} ms between zones.\n\n", q.within,
+               q.across);
+    fmt::print("{}\n", coterie::to_string(*report));
+    fmt::print(
+        "In a partition (P), a store favours availability (A) or consistency (C). Else (E), it\n"
+        "favours latency (L) or consistency (C). A dash means that it gets neither.\n");
     return 0;
 }
 

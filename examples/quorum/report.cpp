@@ -47,7 +47,7 @@ std::string side(const solution& s, const char* name, const quorum::expression& 
     const auto resilience = quorum::resilience(e);
     std::string text = fmt::format("{:<7} {}\n", name, e.to_string());
     if (resilience.has_value()) {
-        text += fmt::format("        any {} of its nodes may fail\n", *resilience);
+        text += fmt::format("        failures tolerated: {}\n", *resilience);
     }
     for (const auto& [nodes, probability] : most_asked_first(quorums)) {
         text += fmt::format("        {:6.2f} %  {}\n", 100 * probability, members(s, nodes));
@@ -97,9 +97,9 @@ std::string to_table(const solution& s) {
     return side(s, "reads", s.system.reads(), s.best.chosen.reads()) +
            side(s, "writes", s.system.writes(), s.best.chosen.writes()) +
            fmt::format(
-               "\nload          {:.6g}\ncapacity      {:.6g} requests in a unit of time\n"
-               "network load  {:.6g} nodes a request\n{}"
-               "No strategy is better by more than a part in 10^9.\n",
+               "\nload          {:.6g}\ncapacity      {:.6g} requests per second\n"
+               "network load  {:.6g} nodes per request\n{}"
+               "This strategy is optimal, within a relative error of 1e-9.\n",
                cost.load, cost.capacity, cost.network_load,
                has_latency(s)
                    ? fmt::format("latency       {}\n", examples::duration_text(cost.latency))
@@ -139,7 +139,8 @@ std::string draw_load(const solution& s) {
         margin + chart_width);
     svg += curve(chosen, largest, "#c0392b") + curve(best, largest, "#2471a3");
     svg += label(margin, margin - 30, "start", "#c0392b", "load of this strategy");
-    svg += label(margin, margin - 12, "start", "#2471a3", "load of the best for each fraction");
+    svg += label(margin, margin - 12, "start", "#2471a3",
+                 "load of the best strategy for each fraction");
     svg += label(margin - 8, margin + 4, "end", "black", fmt::format("{:.3g}", largest));
     svg += label(margin - 8, margin + chart_height, "end", "black", "0");
     svg += label(margin, margin + chart_height + 20, "middle", "black", "0");

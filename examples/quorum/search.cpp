@@ -90,7 +90,7 @@ int run(const search_arguments& given) {
         fmt::print("{}", to_json(found));
         return 0;
     }
-    fmt::print("{} of {} expressions looked at\n\n{}", search->looked_at(), search->size(),
+    fmt::print("searched {} of {} quorum systems\n\n{}", search->looked_at(), search->size(),
                to_table(found));
     return 0;
 }

@@ -89,7 +89,8 @@ std::string describe_delays(const staleness_request& q, const delay_files& files
     if (files.other.has_value()) text += fmt::format(" ({})", files.other->summary);
     if (!q.write_delays.empty()) text += fmt::format(", and {} for writes", q.write_delays);
     if (files.write.has_value()) text += fmt::format(" ({})", files.write->summary);
-    if (q.distance > 0) text += fmt::format("; {:g} ms more to all replicas but one", q.distance);
+    if (q.distance > 0)
+        text += fmt::format("; all replicas but the nearest are {:g} ms further away", q.distance);
     return examples::for_terminal(text);
 }
 
@@ -148,23 +149,22 @@ ordered_json to_json(const staleness_request& asked, const delay_files& files,
 
 void print_table(const staleness_request& asked, const delay_files& files, const staleness& seen) {
     fmt::print("{}; {}\n\n", asked.sizes, describe_delays(asked, files));
-    fmt::print("latency      read             write\n");
+    fmt::print("quantile   read latency   write latency\n");
     for (const double q : quantiles) {
-        fmt::print("{:5.1f} %   {:8.2f} ms   {:10.2f} ms\n", 100 * q,
+        fmt::print("{:6.1f} %   {:9.2f} ms   {:10.2f} ms\n", 100 * q,
                    seen.read_latency(q).value.count(), seen.write_latency(q).value.count());
     }
-    fmt::print("\na read sees the last write\n");
+    fmt::print("\ntime after a write   chance that a read sees it   95% confidence interval\n");
     for (const double t : times) {
         const auto e = seen.consistency(delay(t));
-        fmt::print("{:8g} ms after it with probability {:.4f}   ({:.4f} to {:.4f})\n", t, e.value,
-                   e.low, e.high);
+        fmt::print("{:15g} ms   {:26.4f}   {:.4f} to {:.4f}\n", t, e.value, e.low, e.high);
         if (e.value == 1) break;
     }
     fmt::print("\n");
     for (const double p : probabilities) {
         const auto t = seen.time_to(p);
-        fmt::print("{:5.1f} % see it after {:8.2f} ms   ({:.2f} to {:.2f})\n", 100 * p,
-                   t.value.count(), t.low.count(), t.high.count());
+        fmt::print("{:5.1f} % of the reads see a write after {:8.2f} ms   ({:.2f} to {:.2f})\n",
+                   100 * p, t.value.count(), t.low.count(), t.high.count());
     }
 }
 

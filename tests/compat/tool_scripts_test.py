@@ -96,7 +96,7 @@ class Partition(ScriptTest):
 class Quorum(ScriptTest):
     def test_a_zone_of_clients_without_replicas(self):
         report = self.run_tool("quorum pacelc --zones 3,0 -r 2 -w 2 --across 40").stdout
-        self.assertIn("zones {0} read and write; zones {1} are refused both", report)
+        self.assertIn("zone 0 can read and write; zone 1 can neither read nor write", report)
         self.assertIn("in zone 1 a read takes 80 ms, a write 80 ms", report)
 
     def test_a_table_of_delays_takes_a_column_as_in_b52dca7c(self):

@@ -21,7 +21,7 @@ std::uint64_t steps_of_script(const std::string& lines, std::size_t rounds) {
         const auto script = examples::read_cart_script(text).value();
         CHECK(!examples::draw_cart_script(script).empty());
         CHECK(examples::describe_cart_outcome(examples::play(script))
-                  .contains("counters           as meant"));
+                  .contains("counters           as intended"));
     });
 }
 

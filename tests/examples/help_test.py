@@ -113,6 +113,19 @@ class Help(unittest.TestCase):
             with self.subTest(folder):
                 self.assertEqual(example_in(help_of("id layouts", f"{folder}/coterie-id")), "  coterie-id layouts\n")
 
+    def test_each_tool_prints_the_version_of_the_library(self):
+        header = (ROOT / "include/coterie/version.hpp").read_text()
+        version = ".".join(re.findall(r"#define COTERIE_VERSION_\w+ (\d+)", header))
+
+        def check(command, text):
+            if command in TOOLS:
+                printed = subprocess.run([command, "--version"], executable=PROGRAMS / command, check=True,
+                                         capture_output=True, text=True, timeout=60).stdout
+                self.assertEqual(printed, f"{command} (coterie) {version}\n")
+                self.assertIn("--version", text)
+
+        self.check_each_command(check)
+
     def test_no_line_is_too_wide(self):
         def check(command, text):
             installed = help_of(command, "coterie-" + command.split()[0])

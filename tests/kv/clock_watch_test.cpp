@@ -222,7 +222,7 @@ TEST_CASE("a node whose clock is wrong takes no writes, and says so once") {
         all.world.run_for(10s);
         REQUIRE(all.told[2].size() == 2);
         CHECK(all.told[2][0] == std::string("the clock of this node is ") + text +
-                                    " most others, so it takes no writes; expected one set by NTP");
+                                    " most others, so it takes no writes; synchronize it with NTP");
         CHECK(all.told[2][1] == "the clock of this node agrees with most others again");
         CHECK(all.told[0].empty());
     }

@@ -60,7 +60,7 @@ TEST_CASE("the drawing of a raft cluster shows who leads, and how far each log i
           "c has come back with an empty disk: kv members remove c, then add c\n"
           "\n"
           "c does not respond: Connection refused\n"
-          "d does not respond: no contact yet; expected it to run, with the same --key and "
+          "d does not respond: no contact yet; check that it runs, with the same --key and "
           "--cluster\n");
 }
 
@@ -103,7 +103,7 @@ TEST_CASE("the drawing of a raft cluster says which nodes its first start needs"
               .starts_with(headline +
                            "1 of 3 voters respond, 2 are needed\n"
                            "an empty disk has no vote: a; start c too\n"
-                           "if the other voters are lost for ever, see kv members force --help\n"));
+                           "if the other voters are lost for good, see kv members force --help\n"));
     CHECK(kv::draw({voter("a", "5"), voter("b", "5")}).starts_with(start + "\n"));
 }
 
@@ -156,9 +156,9 @@ TEST_CASE("the drawing of a dynamo cluster shows what each node has, lacks, and 
           "a     alive   127.0.0.1:6379    100 %  ####################  256/256  20 kB    12\n"
           "b     alive   127.0.0.1:6379    100 %  ##########..........  128/256    0 B    12\n"
           "c     silent  127.0.0.1:6381    100 %\n"
-          "hints: writes that nodes keep for others, until these are back\n"
-          "a range that is not complete may lack writes: it is compared by itself, or at once by "
-          "kv repair\n"
+          "hints are writes that a node keeps for an unreachable replica\n"
+          "an incomplete range may lack writes; anti-entropy repairs it, and kv repair does so at "
+          "once\n"
           "\n"
           "c does not respond: Connection refused\n");
 }
@@ -178,6 +178,6 @@ TEST_CASE("the drawing says which clocks are wrong") {
     const std::string text = kv::draw({node("a", "250"), node("b", "1200"), node("c", "-300")});
     CHECK(
         text.ends_with("\n"
-                       "the clock of b is 1.2 s ahead of most others; expected one set by NTP\n"
-                       "the clock of c is 0.3 s behind most others; expected one set by NTP\n"));
+                       "the clock of b is 1.2 s ahead of most others; synchronize it with NTP\n"
+                       "the clock of c is 0.3 s behind most others; synchronize it with NTP\n"));
 }

@@ -253,8 +253,9 @@ TEST_CASE("the first command to a founder with an empty disk is told what has ha
         // The leader's heartbeat may come before the first claim.
         nodes.founding = kv::founding_state::undecided;
         nodes.world.restart(0);
-        CHECK_THAT(nodes.ask(0, {"SET", "a", "1"}),
-                   Catch::StartsWith("-CLUSTERDOWN this node has come back with an empty disk"));
+        CHECK_THAT(
+            nodes.ask(0, {"SET", "a", "1"}),
+            Catch::Matchers::StartsWith("-CLUSTERDOWN this node has come back with an empty disk"));
     }
 }
 

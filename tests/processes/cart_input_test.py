@@ -72,7 +72,7 @@ class CartInput(ToolTest):
 
     def test_contradictions_are_refused(self):
         self.assert_refused("a is in two groups", stdin=b"replicas a b\npartition a | a b\n")
-        self.assert_refused("beside it", "--example", "my.cart")
+        self.assert_refused("cannot be combined with", "--example", "my.cart")
 
     def test_random_scripts_agree_with_the_model(self):
         for seed in range(30):

@@ -221,14 +221,14 @@ class IdInput(ToolTest):
         self.assert_refused("write 1000 or 1.000", "mint", "ulid", "-n", "1,000")
 
     def test_contradictions_are_refused(self):
-        for reason, line in (("expected once", "--worker 1 --worker 2"),
+        for reason, line in (("given more than once", "--worker 1 --worker 2"),
                              ("worker is 1 already", "--worker 1 --field worker=2"),
                              ("worker is 0 already", "--worker 0 --field worker=2"),
                              ("datacenter is 1 already", "--field datacenter=1 --field datacenter=2")):
             with self.subTest(line):
                 self.assert_refused(reason, "mint", "snowflake", "--layout", "twitter", *line.split())
         self.assertEqual(self.worker("--worker", "3", "--field", "worker=3"), 3)
-        self.assert_refused("beside it", "explain", "--json", "--draw", ULID)
+        self.assert_refused("cannot be combined with", "explain", "--json", "--draw", ULID)
         self.assert_refused("--increment random", "mint", "uuid-v7", "--method", "counter", "--increment", "random")
 
 

@@ -76,9 +76,9 @@ class KvInput(ToolTest):
 
     def test_contradictions_are_refused(self):
         at = "--at", "127.0.0.1:1"
-        self.assert_refused("--password: expected no command", "--password", "file", "status", *at)
+        self.assert_refused("--password: this option starts a node", "--password", "file", "status", *at)
         self.assert_refused("repair: expected no argument", "status", *at, "repair")
-        self.assert_refused("--requests: expected no --seconds", "load", *at, "--requests", "1", "--seconds", "1")
+        self.assert_refused("--requests: cannot be combined", "load", *at, "--requests", "1", "--seconds", "1")
 
     def test_control_characters_are_shown_as_escapes(self):
         self.assert_refused(r"--name \x1B[2J", "--name", "\x1b[2J")

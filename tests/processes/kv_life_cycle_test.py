@@ -112,6 +112,21 @@ class Ready(LifeCycle):
             for read, status in (b":0\r\n", 0), (b"-CLUSTERDOWN\r\n", 1):
                 self.assertEqual((await run("ready", "--at", at))[0], status)
 
+    async def test_a_repair_fails_while_a_node_refuses_its_keys(self):
+        async def serve(reader, writer):
+            lines = [await reader.readline() for _ in range(5)]
+            fields = ("name", "a", "engine", "dynamo", "nodes", "a", "awaits", "", "store_refused", refused)
+            replies = {b"STATUS": request(*fields), b"NODES": request("a", "alive", at)}
+            writer.write(replies.get(lines[-1].strip(), b"+OK\r\n"))
+            writer.close()
+
+        async with await asyncio.start_server(serve, "127.0.0.1", 0) as server:
+            at = "127.0.0.1:%d" % server.sockets[0].getsockname()[1]
+            for refused, status, text in ("0", 0, "all ranges are complete"), ("1", 1, "keys of a are refused"):
+                exited, said = await run("repair", "--at", at)
+                self.assertEqual(exited, status, said)
+                self.assertIn(text, said)
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -36,8 +36,8 @@ class PartitionInput(ToolTest):
         self.assertIn("10 nodes, seed 11.", played)
 
     def test_contradictions_are_refused(self):
-        self.assert_refused("beside it", "--print-script", "--script", "my.faults")
-        self.assert_refused("beside it", "--print-script", "--svg", "faults.svg")
+        self.assert_refused("cannot be combined with", "--print-script", "--script", "my.faults")
+        self.assert_refused("cannot be combined with", "--print-script", "--svg", "faults.svg")
 
 
 if __name__ == "__main__":

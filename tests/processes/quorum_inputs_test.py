@@ -260,8 +260,8 @@ class Options(QuorumTest):
         lines = {
             "check -n 3 -r 2 -w 2 --pr 2": "--pr: expected --sloppy",
             "check -n 3 -r 2 -w 2 --sloppy --pw 3": "--pw 3: expected 0 to 2",
-            "pacelc -r 3 -w 3 --read ONE --write ONE": "beside it",
-            "pacelc -w 3 --read ONE --write ONE": "beside it",
+            "pacelc -r 3 -w 3 --read ONE --write ONE": "cannot be combined with",
+            "pacelc -w 3 --read ONE --write ONE": "cannot be combined with",
             "staleness --delays d.csv --unit days": "--unit days: expected ns",
             "search a+b,c": "expected names",
             "search 'a, a' --latency a=1ms": "duplicate node name",

@@ -175,10 +175,9 @@ TEST_CASE("every fault has a counterexample that is one, and repairs that are th
 
 TEST_CASE("wrong claim: N=5, R=2, W=3 is strong") {
     const auto text = text_of(claimed_strong, finding_kind::reads_miss_writes);
-    CHECK(
-        text ==
-        "R + W = 5 is not more than N = 5, so a read can miss a write: reading {0, 1} and writing "
-        "{2, 3, 4} never meet. Take R = 3 or W = 4.");
+    CHECK(text ==
+          "A read can miss a write, because R + W = 5 does not exceed N = 5. For example, a read "
+          "from {0, 1} and a write to {2, 3, 4} share no replica. Use R = 3 or W = 4.");
     CHECK_FALSE(finds(claimed_strong, finding_kind::writes_miss_writes));
     CHECK_FALSE(nrw{5, 3, 3}.diagnose().has_fault());
     CHECK_FALSE(nrw{5, 2, 4}.diagnose().has_fault());
@@ -188,10 +187,9 @@ TEST_CASE("wrong claim: R + W > N is all, though W is at most N / 2") {
     const nrw c{.n = 4, .r = 3, .w = 2};
     CHECK(c.reads_meet_writes());
     CHECK(text_of(c, finding_kind::writes_miss_writes) ==
-          "2W = 4 is not more than N = 4, so two writes can pass each other, and one is lost or a "
-          "conflict: writing {0, 1} and writing {2, 3} never meet. Take W = 3, or let one client "
-          "write "
-          "each key.");
+          "Two writes can conflict or be lost, because 2W = 4 does not exceed N = 4. For example, "
+          "a write to {0, 1} and a write to {2, 3} share no replica. Use W = 3, or let only one "
+          "client write each key.");
 }
 
 TEST_CASE("wrong claim: R + W > N is enough where quorums are sloppy") {
@@ -199,12 +197,10 @@ TEST_CASE("wrong claim: R + W > N is enough where quorums are sloppy") {
     const practice sloppy{.sloppy = true};
     CHECK(c.guarantee(sloppy) == read_guarantee::eventual);
     CHECK(c.diagnose(sloppy).has_fault());
-    CHECK(
-        text_of(c, finding_kind::sloppy_quorum, sloppy) ==
-        "Responses of fallback nodes count, so R + W > N promises nothing: reading {0, 1} and "
-        "writing "
-        "{3, 4} never meet, and home nodes are those below 3. Demand PR + PW > N: PR = 2 and PW = "
-        "2.");
+    CHECK(text_of(c, finding_kind::sloppy_quorum, sloppy) ==
+          "A read can miss a write, because fallback nodes (numbered from 3) count towards a "
+          "sloppy quorum. For example, a read from {0, 1} and a write to {3, 4} share no replica. "
+          "Require PR + PW > N primary replicas, such as PR = 2 and PW = 2.");
     const practice repaired{.sloppy = true, .pr = 2, .pw = 2};
     CHECK(c.guarantee(repaired) == read_guarantee::regular);
     CHECK_FALSE(c.diagnose(repaired).has_fault());
@@ -233,12 +229,10 @@ TEST_CASE("wrong claim: R + W > N is linearizable without a write-back") {
     const nrw c{.n = 3, .r = 2, .w = 2};
     CHECK(c.guarantee() == read_guarantee::regular);
     CHECK(c.guarantee({.write_back = true}) == read_guarantee::atomic);
-    CHECK(
-        text_of(c, finding_kind::not_atomic) ==
-        "A read may give a newer value than a later read: of a write that has reached {0} alone a "
-        "read of {0, 1} gives the value, and a later read of {1, 2} the one before. If that "
-        "matters, "
-        "write what was read to W nodes before you return it.");
+    CHECK(text_of(c, finding_kind::not_atomic) ==
+          "Reads are not linearizable while a write is in flight. If it has reached only replica "
+          "0, a read from {0, 1} sees it, but a later read from {1, 2} does not. To prevent that, "
+          "let each read write its result back to W replicas.");
     CHECK_FALSE(finds(c, finding_kind::not_atomic, {.write_back = true}));
 }
 
@@ -271,28 +265,25 @@ TEST_CASE("a read can be undone by a later one if and only if one set has node 0
 }
 
 TEST_CASE("wrong claim: a write that failed has not happened") {
-    CHECK(
-        text_of({3, 2, 2}, finding_kind::failed_write_stays) ==
-        "A write that fails is not undone: of a write that has reached {0} alone a read of {0, 1} "
-        "gives the value, and a later read of {1, 2} the one before. Repeat it with the same "
-        "version "
-        "until it succeeds.");
-    CHECK(
-        text_of({2, 2, 2}, finding_kind::failed_write_stays) ==
-        "A write that fails is not undone: of a write that has reached {0} alone a read of {0, 1} "
-        "gives the value. Repeat it with the same version until it succeeds.");
+    CHECK(text_of({3, 2, 2}, finding_kind::failed_write_stays) ==
+          "A failed write is not rolled back. If it has reached only replica 0, a read from {0, 1} "
+          "sees it, but a later read from {1, 2} does not. Retry it with the same version until it "
+          "succeeds.");
+    CHECK(text_of({2, 2, 2}, finding_kind::failed_write_stays) ==
+          "A failed write is not rolled back. If it has reached only replica 0, a read from {0, 1} "
+          "sees it. Retry it with the same version until it succeeds.");
 }
 
 TEST_CASE("wrong claim: a time-out is a failure") {
     CHECK(text_of({3, 2, 2}, finding_kind::timeout_is_unknown) ==
-          "A time-out is neither success nor failure: all of {0, 1} may have written, and the "
-          "responses been lost. Make writes idempotent, and repeat them.");
+          "After a timeout, the outcome of a write is unknown. Replicas {0, 1} may have stored it, "
+          "and only their responses were lost. Make writes idempotent, and retry them.");
 }
 
 TEST_CASE("wrong claim: an even number of nodes survives more") {
-    CHECK(text_of({4, 3, 3}, finding_kind::even_n) ==
-          "Majorities of N = 3 go on without as many nodes as those of N = 4: 1. Take N = 3 or N = "
-          "5.");
+    CHECK(
+        text_of({4, 3, 3}, finding_kind::even_n) ==
+        "With majority quorums, N = 4 tolerates 1 failure, and so does N = 3. Use N = 3 or N = 5.");
     for_each_configuration(7, [](const nrw& c) {
         if (!finds(c, finding_kind::even_n)) return;
         const auto found = c.diagnose();
@@ -307,13 +298,12 @@ TEST_CASE("wrong claim: an even number of nodes survives more") {
 
 TEST_CASE("quorums of all nodes survive nothing") {
     CHECK(text_of({3, 1, 3}, finding_kind::no_failure_allowed) ==
-          "W = N: with one node down there are no writes. R = 2 and W = 2 go on without 1.");
+          "One failed replica stops all writes. R = 2 and W = 2 would tolerate 1 failure.");
     CHECK(text_of({5, 5, 1}, finding_kind::no_failure_allowed) ==
-          "R = N: with one node down there are no reads. R = 3 and W = 3 go on without 2.");
-    CHECK(
-        text_of({5, 5, 5}, finding_kind::no_failure_allowed) ==
-        "R = N: with one node down there are no reads and no writes. R = 3 and W = 3 go on without "
-        "2.");
+          "One failed replica stops all reads. R = 3 and W = 3 would tolerate 2 failures.");
+    CHECK(text_of({5, 5, 5}, finding_kind::no_failure_allowed) ==
+          "One failed replica stops all reads and writes. R = 3 and W = 3 would tolerate 2 "
+          "failures.");
     CHECK_FALSE(finds({3, 2, 2}, finding_kind::no_failure_allowed));
 }
 

@@ -67,22 +67,25 @@ TEST_CASE(
           std::vector<zone_latency>{{delay(.5), delay(.5), delay(.5)}, {80ms, 80ms, delay(.5)}});
     CHECK(to_string(report) ==
           "PC/EC: reads see all writes\n"
-          "partition: zones {0} read and write; zones {1} are refused both\n"
-          "else: in zone 0 a read takes 0.5 ms, a write 0.5 ms; the nearest replica alone 0.5 ms\n"
-          "else: in zone 1 a read takes 80 ms, a write 80 ms; the nearest replica alone 0.5 ms\n");
+          "during a partition: zone 0 can read and write; zone 1 can neither read nor write\n"
+          "without a partition: in zone 0 a read takes 0.5 ms, a write 0.5 ms (nearest replica: "
+          "0.5 ms)\n"
+          "without a partition: in zone 1 a read takes 80 ms, a write 80 ms (nearest replica: 0.5 "
+          "ms)\n");
 }
 
 TEST_CASE("one of each is available and fast, and reads go stale") {
     const pacelc report = report_of({5, 1, 1}, two_zones);
     CHECK(report.under_partition() == choice::other);
     CHECK(report.otherwise() == choice::other);
-    CHECK(
-        to_string(report) ==
-        "PA/EL: reads may miss writes\n"
-        "partition: zones {0} read and write; zones {1} read and write; reads go stale, writes "
-        "conflict\n"
-        "else: in zone 0 a read takes 0.5 ms, a write 0.5 ms; the nearest replica alone 0.5 ms\n"
-        "else: in zone 1 a read takes 0.5 ms, a write 0.5 ms; the nearest replica alone 0.5 ms\n");
+    CHECK(to_string(report) ==
+          "PA/EL: reads may miss writes\n"
+          "during a partition: zone 0 can read and write; zone 1 can read and write; reads can be "
+          "stale, and writes can conflict\n"
+          "without a partition: in zone 0 a read takes 0.5 ms, a write 0.5 ms (nearest replica: "
+          "0.5 ms)\n"
+          "without a partition: in zone 1 a read takes 0.5 ms, a write 0.5 ms (nearest replica: "
+          "0.5 ms)\n");
 }
 
 TEST_CASE("N=5, R=2, W=3 waits and refuses, and is stale all the same") {
@@ -93,8 +96,8 @@ TEST_CASE("N=5, R=2, W=3 waits and refuses, and is stale all the same") {
     CHECK_FALSE(report.cuts()[0].conflicts());
     CHECK(
         to_string(report).starts_with("P-/E-: reads may miss writes\n"
-                                      "partition: zones {0} read and write; zones {1} read, and "
-                                      "are refused writes; reads go stale\n"));
+                                      "during a partition: zone 0 can read and write; zone 1 can "
+                                      "only read; reads can be stale\n"));
 }
 
 TEST_CASE("reads of one and writes of all: every side reads, and none writes") {
@@ -206,7 +209,7 @@ TEST_CASE("any rules, and those that nothing satisfies") {
     CHECK(report.cuts()[0].second.reads);
     CHECK_FALSE(report.cuts()[0].first.reads);
     CHECK(report.latencies()[1] == zone_latency{delay(.5), endless, delay(.5)});
-    CHECK(to_string(report).ends_with("a write for ever; the nearest replica alone 0.5 ms\n"));
+    CHECK(to_string(report).ends_with("a write for ever (nearest replica: 0.5 ms)\n"));
 }
 
 TEST_CASE("delays as text") {

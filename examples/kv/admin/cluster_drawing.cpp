@@ -26,7 +26,7 @@ namespace {
 
 constexpr std::size_t bar_width = 20;
 constexpr const char* never_met =
-    "no contact yet; expected it to run, with the same --key and --cluster";
+    "no contact yet; check that it runs, with the same --key and --cluster";
 
 /// Lines of cells below each other. A heading that begins with > has its column to the right.
 class table {
@@ -97,7 +97,7 @@ std::string describe_clocks(const std::vector<node_view>& nodes) {
     for (const node_view& node : nodes) {
         const std::int64_t ms = parse_integer(node.text("clock_offset_ms")).value_or(0);
         if (std::abs(ms) <= clock_watch::limit.count()) continue;
-        text += fmt::format("the clock of {} is {:.1f} s {} most others; expected one set by NTP\n",
+        text += fmt::format("the clock of {} is {:.1f} s {} most others; synchronize it with NTP\n",
                             node.name, std::abs(static_cast<double>(ms)) / 1'000,
                             ms < 0 ? "behind" : "ahead of");
     }
@@ -230,7 +230,7 @@ std::string draw_raft(std::vector<node_view> nodes) {
     if (leader == nullptr) text += describe_empty_disks(nodes, voters);
     const bool lacks_voters = !awaited.empty() || !view.has_majority(view.counted());
     if (leader == nullptr && known.number("last") > 0 && lacks_voters)
-        text += "if the other voters are lost for ever, see kv members force --help\n";
+        text += "if the other voters are lost for good, see kv members force --help\n";
     text += describe_coordination(nodes, view);
     text += '\n';
 
@@ -323,11 +323,11 @@ std::string draw_dynamo(std::vector<node_view> nodes) {
         if (node.number("store_refused") > 0)
             text += fmt::format("{} refuses its keys; kv ready --at {} says why\n", node.name,
                                 node.clients);
-    if (hints > 0) text += "hints: writes that nodes keep for others, until these are back\n";
+    if (hints > 0) text += "hints are writes that a node keeps for an unreachable replica\n";
     if (missing > 0)
         text +=
-            "a range that is not complete may lack writes: it is compared by itself, or at "
-            "once by kv repair\n";
+            "an incomplete range may lack writes; anti-entropy repairs it, and kv repair does so "
+            "at once\n";
     return text + describe_silence(nodes);
 }
 

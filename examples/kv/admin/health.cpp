@@ -101,7 +101,7 @@ health check_replicas(const node_view& known, const std::vector<node_view>& node
     }
     if (down + known.number("r") > known.number("n"))
         return std::unexpected(
-            fmt::format("with {} of its nodes down, keys lack a read quorum", down));
+            fmt::format("with {} of its nodes out of service, keys lack a read quorum", down));
     if (storing < known.number("w"))
         return std::unexpected(
             fmt::format("a write needs {} nodes, and {} can store it", known.number("w"), storing));

@@ -76,7 +76,8 @@ constexpr examples::help_text add_help{
 constexpr examples::help_text remove_help{
     .summary = "Removes a member from a Raft cluster.",
     .details =
-        "Stop the node afterwards, since a stopped member still counts towards the quorum. The "
+        "Stop the node only afterwards, since a stopped member still counts towards the quorum. "
+        "The "
         "removal is refused unless a majority of the remaining voters responds and has free disk "
         "space.\n"
         "The example uses the cluster from the example of kv --help.",
@@ -228,7 +229,7 @@ public:
         if (std::exchange(done_, done) < done) until_ = steady_clock::now() + change_limit;
     }
     [[nodiscard]] int give_up() const {
-        return fail(fmt::format("not done within {} s: {}; it may still be: see kv status",
+        return fail(fmt::format("not done within {} s: {}; it may still complete, so see kv status",
                                 change_limit.count(), told_));
     }
 
@@ -302,7 +303,7 @@ int change_members(const cluster_address& cluster, member_order order, const std
                 fmt::format("{}: expected a node that runs; {}", name,
                             order == member_order::add
                                 ? fmt::format("start it by kv --name {} --join HOST:PORT", name)
-                                : "kv status shows which do"));
+                                : "kv status lists them"));
         }
         if (is_done && order == member_order::add && view->is_member(name)) {
             // A node applies nothing while it gets a snapshot.
@@ -312,7 +313,7 @@ int change_members(const cluster_address& cluster, member_order order, const std
             continue;
         }
         if (is_done) {
-            waits.wait_for("the others hear of it");
+            waits.wait_for("the other nodes learn of it");
             continue;
         }
         if (removes && leader->text("voters") == name)
@@ -362,7 +363,7 @@ std::string describe_cluster(const raft_view& view, const node_view& node) {
 std::string find_reason_not_to_force(const raft_view& view, const std::string& name) {
     const node_view* const node = view.find(name);
     if (node == nullptr || !node->silence.empty())
-        return name + ": expected a node that runs; kv status shows which do";
+        return name + ": expected a node that runs; kv status lists them";
     // Terms order the logs of one history only. Which of two histories is the right one, only the operator knows.
     for (const std::string& member : split_names(node->text("voters")))
         if (const node_view* const other = view.find(member);

@@ -36,6 +36,7 @@ struct repair_state {
     name_list busy;              // nodes that still compare or copy
     name_list blocked;           // nodes that could not copy some keys
     name_list incomplete;        // nodes that may lack acknowledged writes
+    name_list refusing;          // nodes whose store is outdated, or of another cluster
     name_list old;               // nodes that do not tell when they have finished
     std::uint64_t progress = 0;  // changes while any node gets on
 };
@@ -69,6 +70,7 @@ std::expected<repair_state, std::string> look_at_repair(const cluster_address& c
         if (works || (node->number("to_compare") > 0 && !node->fields.contains("awaits")))
             s.busy.push_back(name);
         if (!node->fields.contains("awaits")) s.old.push_back(name);
+        if (node->number("store_refused") > 0) s.refusing.push_back(name);
         if (node->number("blocked") > 0) s.blocked.push_back(name);
         if (node->number("complete") < node->number("ranges")) s.incomplete.push_back(name);
         s.line += fmt::format("{} {}, ", name,
@@ -88,12 +90,15 @@ std::string find_repair_fault(const repair_state& s, const std::set<std::string>
                ", and call kv repair again" +
                (s.incomplete.empty() && s.blocked.empty()
                     ? ""
-                    : "; if a node is lost for ever, see --accept-loss-of");
+                    : "; if a node is lost for good, see --accept-loss-of");
+    if (!s.refusing.empty())
+        return "the stored keys of " + join_names(s.refusing) +
+               " are refused, so they were not compared; kv ready on that node says why";
     if (!s.blocked.empty())
         return "some keys could not be copied to " + join_names(s.blocked) + "; see the log there";
     if (!s.old.empty())
         return "the release of " + join_names(s.old) +
-               " does not tell when its copying has ended; expected an upgrade";
+               " does not tell when its copying has ended; upgrade it";
     return {};
 }
 
@@ -154,7 +159,7 @@ int repair(const cluster_address& cluster, const name_list& lost) {
                 return fail(node.name + ": " + said.error());
         asked.push_back(node.name);
     }
-    if (asked.empty()) return fail("no node tells its status");
+    if (asked.empty()) return fail("no node reports its status");
     if (!lost.empty()) say("accepted the loss of all writes that are only on " + join_names(lost));
     if (!awaited.empty()) say("not repaired, since they do not respond: " + join_names(awaited));
     return wait_for_repair(cluster, asked, silent, awaited);

@@ -199,11 +199,13 @@ void add_restore(CLI::App& app, tool& chosen) {
         {.summary = "Creates the data directory of a new Raft node from a backup.",
          .details =
              "The node belongs to a new cluster. That cluster refuses the nodes of the old one, "
-             "and serves only after all its own have run. Keys keep their deadlines, so those that "
+             "and serves only after all its own nodes have started. Keys keep their deadlines, so "
+             "those that "
              "have expired since the backup are gone. A backup of keys on disk is always restored "
-             "to disk. If the nodes get different jumps, kv ready fails on those with a smaller "
-             "one; then restore all again.\n"
-             "The directory is built beside its place and then renamed, so it may be a symbolic "
+             "to disk. If the nodes get different values of --revision-jump, kv ready fails on "
+             "those with a smaller one; then restore all again.\n"
+             "The directory is built under a temporary name and then renamed, so it may be a "
+             "symbolic "
              "link but not a mount point. After kill -9 or a power loss, delete the leftover "
              "*.restoring-*.\n"
              "The exit status is 0 if the directory is complete and on disk. It is 1 if reading or "

@@ -261,7 +261,7 @@ int show_verdict(const load_options& options, const std::vector<load_record>& re
     const auto remains =
         read_remains(records, options.target, options.copies, nanoseconds_of(options.patience));
     if (!remains.has_value()) {
-        fmt::print("not as it should be after {} s: {}\n", options.patience,
+        fmt::print("the check still fails after {} s: {}\n", options.patience,
                    examples::for_terminal(remains.error()));
         return is_wrong;
     }
@@ -426,9 +426,9 @@ void add_load(CLI::App& app, tool& chosen) {
     command->callback([&chosen, options, command] {
         chosen = [options, command] {
             if (command->count("--requests") > 0 && command->count("--seconds") > 0)
-                return fail("--requests: expected no --seconds beside it", bad_input);
+                return fail("--requests: cannot be combined with --seconds", bad_input);
             if (!options->etcd.empty() && command->count("--at") > 0)
-                return fail("--etcd: expected no --at beside it", bad_input);
+                return fail("--etcd: cannot be combined with --at", bad_input);
             std::vector<load_type> types;
             for (const std::string& name : options->types)
                 types.push_back(static_cast<load_type>(std::ranges::find(load_type_names, name) -

@@ -119,10 +119,10 @@ private:
         const bool differs = state == clock_state::wrong || state == clock_state::doubtful;
         if (state == clock_state::wrong)
             tell_("the clock of this node is " + difference() + " most others" +
-                  (refuses_writes_ ? ", so it takes no writes" : "") + "; expected one set by NTP");
+                  (refuses_writes_ ? ", so it takes no writes" : "") + "; synchronize it with NTP");
         else if (state == clock_state::doubtful)
             tell_("the clock of this node is " + difference() +
-                  " others, and nobody can say which is wrong; expected clocks set by NTP");
+                  " others, and no majority shows which is wrong; synchronize them with NTP");
         else if (differed_)
             tell_("the clock of this node agrees with most others again");
         differed_ = differs;

@@ -101,7 +101,7 @@ coterie::adapt::log_level level_of(std::string_view name) {
 std::expected<void, std::string> read_transport(const node_arguments& a, node_options& o) {
     if (!a.coordination_tls.files.empty() && a.coordination.empty())
         return refusal(
-            "--cert-file, --key-file and --trusted-ca-file: expected --coordination beside them; "
+            "--cert-file, --key-file and --trusted-ca-file: require --coordination; "
             "the Redis port has no TLS");
     o.tcp_only = a.tcp_only;
     o.peer_tls = a.peer_tls.files;
@@ -123,7 +123,7 @@ std::expected<void, std::string> read_first_nodes(const node_arguments& a, node_
         if (!is_address(address))
             return refusal("--nodes {}: expected NAME=HOST:PORT, as {}=10.0.0.1:7101", text, name);
         if (!o.join.emplace(name, address).second)
-            return refusal("--nodes: {} is there twice; expected each node once", name);
+            return refusal("--nodes: {} is listed twice", name);
         if (name != a.name) continue;
         own = i;
         if (o.advertise.empty() && (equals != std::string::npos || o.listen.empty()))
@@ -171,26 +171,24 @@ std::expected<void, std::string> read_addresses(const node_arguments& a, node_op
     if (!o.advertise.empty() && !is_address(o.advertise))
         return refusal("--advertise {}: expected HOST:PORT, as db-1.example.com:7101", o.advertise);
     if (o.advertise.empty() && parse_endpoint(o.listen)->address().is_unspecified())
-        return refusal(
-            "--listen {}: expected --advertise HOST:PORT too, where others find this node",
-            o.listen);
+        return refusal("--listen {}: requires --advertise HOST:PORT, the address that peers use",
+                       o.listen);
     if (!o.coordination.empty() && !parse_endpoint(o.coordination).has_value())
         return refusal("--coordination {}: expected HOST:PORT, as 127.0.0.1:7201", o.coordination);
     if (is_open(o.listen) && !authenticates_peers(a))
         return refusal(
-            "--listen {}: expected --key FILE or --peer-cert-file FILE, since others than this "
-            "machine reach it",
+            "--listen {}: expected --key FILE or --peer-cert-file FILE, since other machines can "
+            "reach it",
             o.listen);
     if (!o.coordination.empty() && is_open(o.coordination) && a.key_file.empty() &&
         o.coordination_tls.empty())
         return refusal(
-            "--coordination {}: expected --key FILE or --cert-file FILE, since others than this "
-            "machine reach it",
+            "--coordination {}: expected --key FILE or --cert-file FILE, since other machines can "
+            "reach it",
             o.coordination);
     if (is_open(o.clients) && a.password_file.empty())
-        return refusal(
-            "--clients {}: expected --password FILE, since others than this machine reach it",
-            o.clients);
+        return refusal("--clients {}: expected --password FILE, since other machines can reach it",
+                       o.clients);
     return {};
 }
 
@@ -204,7 +202,7 @@ void add_node_arguments(CLI::App& app, node_arguments& into) {
             ->type_name(type)
             ->check(examples::not_empty());
     };
-    constexpr const char* node = "A node";
+    constexpr const char* node = "Node options";
     add(node, "--name", into.name, "NAME", "name of the node; required to start one");
     add(node, "--nodes", into.nodes, "NAMES",
         "initial members, the same on each node: a,b,c on this machine, or "
@@ -229,11 +227,11 @@ void add_node_arguments(CLI::App& app, node_arguments& into) {
     add(node, "--rename-from", into.former_cluster, "NAME",
         "previous cluster name of the data directory, to change it to --cluster")
         ->default_str("none");
-    add(node, "--log-level", into.log_level, "LEVEL", "least level of the protocols' log lines")
+    add(node, "--log-level", into.log_level, "LEVEL", "lowest level that is logged")
         ->default_str("info")
         ->check(examples::one_of({"debug", "info", "warn", "error"}));
 
-    constexpr const char* network = "Its network";
+    constexpr const char* network = "Network options";
     add(network, "--clients", into.clients, "HOST:PORT",
         "address for Redis clients, which has no TLS")
         ->default_str(
@@ -284,7 +282,8 @@ void add_node_arguments(CLI::App& app, node_arguments& into) {
         ->default_str("none")
         ->check(examples::no_octal_address());
     add(raft, "--priority", into.priority, "N",
-        "the voter with the highest one leads, once it has kept up for a while")
+        "leadership priority; the voter with the highest one leads, once it has kept up for a "
+        "while")
         ->default_str("0")
         ->check(examples::whole_number());
     app.add_flag("--lease", into.reads_by_lease,
@@ -308,7 +307,7 @@ std::expected<node_options, std::string> read_node_arguments(const node_argument
                 "{} {}: expected up to {} letters, digits, -, _ and ., with no - or . first",
                 option, name, longest_name);
     if (!a.nodes.empty() && !a.join.empty())
-        return refusal("--join {}: expected no --nodes beside it: a cluster is new or runs already",
+        return refusal("--join {}: cannot be combined with --nodes, which founds a new cluster",
                        a.join.front());
     node_options o;
     o.name = a.name;
@@ -351,16 +350,16 @@ std::expected<node_options, std::string> read_node_arguments(const node_argument
         return std::unexpected(std::move(read.error()));
     if (is_raft) {
         if (a.n.has_value() || a.r.has_value() || a.w.has_value() || a.syncs.has_value())
-            return refusal("--{}: expected --engine dynamo beside it", a.n.has_value()   ? "n"
-                                                                       : a.r.has_value() ? "r"
-                                                                       : a.w.has_value() ? "w"
-                                                                                         : "sync");
+            return refusal("--{}: requires --engine dynamo", a.n.has_value()   ? "n"
+                                                             : a.r.has_value() ? "r"
+                                                             : a.w.has_value() ? "w"
+                                                                               : "sync");
         return o;
     }
-    if (a.reads_by_lease) return refusal("--lease: expected --engine raft beside it");
-    if (a.priority != 0) return refusal("--priority: expected --engine raft beside it");
-    if (a.is_state_on_disk) return refusal("--state-on-disk: expected --engine raft beside it");
-    if (!a.coordination.empty()) return refusal("--coordination: expected --engine raft beside it");
+    if (a.reads_by_lease) return refusal("--lease: requires --engine raft");
+    if (a.priority != 0) return refusal("--priority: requires --engine raft");
+    if (a.is_state_on_disk) return refusal("--state-on-disk: requires --engine raft");
+    if (!a.coordination.empty()) return refusal("--coordination: requires --engine raft");
     if (auto read = read_copies(a, o); !read.has_value())
         return std::unexpected(std::move(read.error()));
     return o;

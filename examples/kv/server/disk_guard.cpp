@@ -131,7 +131,7 @@ private:
                   "; they are dropped and copied from other nodes; check the disk");
         if (number("store_failures") > 0 && !std::exchange(has_failed_, true))
             tell_(
-                "the store cannot be read or written in places; it may be damaged; check the disk, "
+                "parts of the store cannot be read or written; it may be damaged; check the disk, "
                 "and start this node with an empty folder if other nodes have its keys");
         const bool is_blocked = number("blocked") > 0;
         if (std::exchange(was_blocked_, is_blocked) != is_blocked)

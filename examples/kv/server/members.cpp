@@ -41,7 +41,8 @@ public:
         const auto told = members_->call([&](swim& s, coterie::steady_time now, auto& out) {
             return s.set_metadata(clients + ' ' + settings_, now, out);
         });
-        if (!told.has_value()) on_fault_("the address for clients is too long to tell the others");
+        if (!told.has_value())
+            on_fault_("the address for clients is too long to announce to the other nodes");
         members_->on_event([this](const swim_event& e) {
             if (e.what == swim_event_kind::joined || e.what == swim_event_kind::restarted)
                 on_change_(e.member, true);
@@ -77,7 +78,7 @@ private:
     void look_for_faults(const swim_event& e) {
         if (e.what == swim_event_kind::name_conflict)
             on_fault_("another process has the name " + e.member + " too, at " + e.payload +
-                      "; expected one of each name");
+                      "; give each node its own name");
         if (e.what != swim_event_kind::joined && e.what != swim_event_kind::restarted) return;
         const auto found = members_->protocol().members().find(e.member);
         if (!found.has_value()) return;

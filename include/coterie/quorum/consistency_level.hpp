@@ -90,7 +90,8 @@ enum class level_errc : std::uint8_t {
         case level_errc::too_few_replicas: return "the level asks for more replicas than there are";
         case level_errc::write_only: return "ANY is valid only for writes";
         case level_errc::not_serial:
-            return "a read that is not serial sees a conditional write by its other level";
+            return "a serial write needs a serial read; for a plain read, give the write's commit "
+                   "level";
     }
     return "unknown level error";
 }

@@ -348,17 +348,22 @@ constexpr void repair(finding& f) {
 }
 
 template <class Out>
-constexpr void say_miss(Out& out, const char* first, const char* second, const finding& f) {
+constexpr void say_miss(Out& out, const char* first, const finding& f) {
     if (f.first.empty()) return;
-    say(out, ": ", first, f.first, " and ", second, f.second, " never meet");
+    say(out, " For example, ", first, f.first, " and a write to ", f.second, " share no replica.");
 }
 
 template <class Out>
 constexpr void say_inversion(Out& out, const finding& f) {
     if (f.first.empty()) return;
-    say(out, ": of a write that has reached {0} alone a read of ", f.first, " gives the value");
-    if (f.first == f.second) return;
-    say(out, ", and a later read of ", f.second, " the one before");
+    say(out, " If it has reached only replica 0, a read from ", f.first, " sees it");
+    if (f.first != f.second) say(out, ", but a later read from ", f.second, " does not");
+    say(out, ".");
+}
+
+template <class Out>
+constexpr void say_failures(Out& out, unsigned count) {
+    say(out, count, count == 1 ? " failure" : " failures");
 }
 
 }  // namespace detail
@@ -406,48 +411,53 @@ constexpr void finding::append_to(Out& out) const {
             say(out, "R = ", r, " and W = ", w, " are not both between 1 and N = ", n, ".");
             break;
         case finding_kind::reads_miss_writes:
-            say(out, "R + W = ", r + w, " is not more than N = ", n,
-                ", so a read can miss a write");
-            detail::say_miss(out, "reading ", "writing ", *this);
-            say(out, ". Take R = ", repair.r, " or W = ", other_repair.w, ".");
+            say(out, "A read can miss a write, because R + W = ", r + w, " does not exceed N = ", n,
+                ".");
+            detail::say_miss(out, "a read from ", *this);
+            say(out, " Use R = ", repair.r, " or W = ", other_repair.w, ".");
             break;
         case finding_kind::writes_miss_writes:
-            say(out, "2W = ", 2 * w, " is not more than N = ", n,
-                ", so two writes can pass each other, and one is lost or a conflict");
-            detail::say_miss(out, "writing ", "writing ", *this);
-            say(out, ". Take W = ", repair.w, ", or let one client write each key.");
+            say(out, "Two writes can conflict or be lost, because 2W = ", 2 * w,
+                " does not exceed N = ", n, ".");
+            detail::say_miss(out, "a write to ", *this);
+            say(out, " Use W = ", repair.w, ", or let only one client write each key.");
             break;
         case finding_kind::sloppy_quorum:
-            say(out, "Responses of fallback nodes count, so R + W > N promises nothing");
-            detail::say_miss(out, "reading ", "writing ", *this);
-            say(out, ", and home nodes are those below ", n, ". Demand PR + PW > N: PR = ", r,
+            say(out, "A read can miss a write, because fallback nodes (numbered from ", n,
+                ") count towards a sloppy quorum.");
+            detail::say_miss(out, "a read from ", *this);
+            say(out, " Require PR + PW > N primary replicas, such as PR = ", r,
                 " and PW = ", n - r + 1, ".");
             break;
         case finding_kind::no_failure_allowed:
-            say(out, r == n ? "R = N" : "W = N", ": with one node down there are no ",
-                r == n ? "reads" : "writes", r == w ? " and no writes" : "", ". R = ", repair.r,
-                " and W = ", repair.w, " go on without ", repair.failures_tolerated(), ".");
+            say(out, "One failed replica stops all ", r == n ? "reads" : "writes",
+                r == w ? " and writes" : "", ". R = ", repair.r, " and W = ", repair.w,
+                " would tolerate ");
+            detail::say_failures(out, repair.failures_tolerated());
+            say(out, ".");
             break;
         case finding_kind::even_n:
-            say(out, "Majorities of N = ", repair.n,
-                " go on without as many nodes as those of N = ", n, ": ",
-                repair.failures_tolerated(), ". Take N = ", repair.n, " or N = ", n + 1, ".");
+            say(out, "With majority quorums, N = ", n, " tolerates ");
+            detail::say_failures(out, repair.failures_tolerated());
+            say(out, ", and so does N = ", repair.n, ". Use N = ", repair.n, " or N = ", n + 1,
+                ".");
             break;
         case finding_kind::not_atomic:
-            say(out, "A read may give a newer value than a later read");
+            say(out, "Reads are not linearizable while a write is in flight.");
             detail::say_inversion(out, *this);
-            say(out, ". If that matters, write what was read to W nodes before you return it.");
+            say(out, " To prevent that, let each read write its result back to W replicas.");
             break;
         case finding_kind::failed_write_stays:
-            say(out, "A write that fails is not undone");
+            say(out, "A failed write is not rolled back.");
             detail::say_inversion(out, *this);
-            say(out, ". Repeat it with the same version until it succeeds.");
+            say(out, " Retry it with the same version until it succeeds.");
             break;
         case finding_kind::timeout_is_unknown:
-            say(out, "A time-out is neither success nor failure");
+            say(out, "After a timeout, the outcome of a write is unknown.");
             if (!first.empty())
-                say(out, ": all of ", first, " may have written, and the responses been lost");
-            say(out, ". Make writes idempotent, and repeat them.");
+                say(out, " Replicas ", first,
+                    " may have stored it, and only their responses were lost.");
+            say(out, " Make writes idempotent, and retry them.");
             break;
     }
 }

@@ -142,7 +142,7 @@ enum class choice : std::uint8_t {
 
 /// The report on a configuration: partitions, waits, and its PACELC class.
 ///
-/// Thread safety: that of a value.
+/// Thread safety: only concurrent reads are safe.
 class pacelc {
 public:
     /// Judges N, R and W. Errors: bad_configuration, also if N is not the number of replicas.
@@ -247,9 +247,15 @@ constexpr void say_delay(Out& out, delay d) {
 
 template <class Out>
 constexpr void say_side(Out& out, const side& s) {
-    say(out, "zones ", s.zones);
-    if (s.reads == s.writes) return say(out, s.reads ? " read and write" : " are refused both");
-    say(out, s.reads ? " read, and are refused writes" : " write, and are refused reads");
+    say(out, s.zones.size() == 1 ? "zone" : "zones");
+    const char* separator = " ";
+    for (const unsigned zone : s.zones) {
+        say(out, separator, zone);
+        separator = ", ";
+    }
+    if (s.reads == s.writes)
+        return say(out, s.reads ? " can read and write" : " can neither read nor write");
+    say(out, s.reads ? " can only read" : " can only write");
 }
 
 constexpr const char* letter_of(choice c, const char* other) noexcept {
@@ -372,22 +378,22 @@ constexpr void pacelc::append_to(Out& out) const {
         detail::letter_of(otherwise(), "L"),
         consistent_ ? ": reads see all writes\n" : ": reads may miss writes\n");
     for (const cut& c : cuts_) {
-        say(out, "partition: ");
+        say(out, "during a partition: ");
         detail::say_side(out, c.first);
         say(out, "; ");
         detail::say_side(out, c.second);
-        say(out, c.is_stale() ? "; reads go stale" : "",
-            c.conflicts() ? ", writes conflict\n" : "\n");
+        say(out, c.is_stale() ? "; reads can be stale" : "",
+            c.conflicts() ? ", and writes can conflict\n" : "\n");
     }
     for (std::size_t zone = 0; zone < latencies_.size(); ++zone) {
         const zone_latency& l = latencies_[zone];
-        say(out, "else: in zone ", zone, " a read takes ");
+        say(out, "without a partition: in zone ", zone, " a read takes ");
         detail::say_delay(out, l.read);
         say(out, ", a write ");
         detail::say_delay(out, l.write);
-        say(out, "; the nearest replica alone ");
+        say(out, " (nearest replica: ");
         detail::say_delay(out, l.nearest);
-        say(out, "\n");
+        say(out, ")\n");
     }
 }
 

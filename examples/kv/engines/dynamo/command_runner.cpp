@@ -106,7 +106,8 @@ void command_runner::begin(const std::shared_ptr<batch>& all, std::uint32_t plac
     if (o.what == action::set && std::ranges::any_of(o.values, [&](const std::string& v) {
             return v.size() > options_.max_text;
         }))
-        return refuse(fmt::format("ERR a text is above the limit of {} bytes", options_.max_text));
+        return refuse(
+            fmt::format("ERR a string is above the limit of {} bytes", options_.max_text));
     if (sets_deadline(o) && !all->now.has_value()) return refuse(no_cluster_time);
     if (queue_.size() + gathered_ > options_.max_waiting)
         return refuse("BUSY too many commands wait. Try again later");
@@ -164,7 +165,7 @@ bool command_runner::is_late(const step& s) const {
 }
 
 void command_runner::refuse_late(const step& s) {
-    fail(s, "BUSY too much was to be done before this. Try again later", true);
+    fail(s, "BUSY the command has waited too long behind others. Try again later", true);
 }
 
 step command_runner::join(std::vector<step> some) {
