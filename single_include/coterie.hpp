@@ -23635,7 +23635,8 @@ enum class level_errc : std::uint8_t {
         case level_errc::too_few_replicas: return "the level asks for more replicas than there are";
         case level_errc::write_only: return "ANY is valid only for writes";
         case level_errc::not_serial:
-            return "a read that is not serial sees a conditional write by its other level";
+            return "a serial write needs a serial read; for a plain read, give the write's commit "
+                   "level";
     }
     return "unknown level error";
 }
@@ -24414,17 +24415,22 @@ constexpr void repair(finding& f) {
 }
 
 template <class Out>
-constexpr void say_miss(Out& out, const char* first, const char* second, const finding& f) {
+constexpr void say_miss(Out& out, const char* first, const finding& f) {
     if (f.first.empty()) return;
-    say(out, ": ", first, f.first, " and ", second, f.second, " never meet");
+    say(out, " For example, ", first, f.first, " and a write to ", f.second, " share no replica.");
 }
 
 template <class Out>
 constexpr void say_inversion(Out& out, const finding& f) {
     if (f.first.empty()) return;
-    say(out, ": of a write that has reached {0} alone a read of ", f.first, " gives the value");
-    if (f.first == f.second) return;
-    say(out, ", and a later read of ", f.second, " the one before");
+    say(out, " If it has reached only replica 0, a read from ", f.first, " sees it");
+    if (f.first != f.second) say(out, ", but a later read from ", f.second, " does not");
+    say(out, ".");
+}
+
+template <class Out>
+constexpr void say_failures(Out& out, unsigned count) {
+    say(out, count, count == 1 ? " failure" : " failures");
 }
 
 }
@@ -24472,48 +24478,53 @@ constexpr void finding::append_to(Out& out) const {
             say(out, "R = ", r, " and W = ", w, " are not both between 1 and N = ", n, ".");
             break;
         case finding_kind::reads_miss_writes:
-            say(out, "R + W = ", r + w, " is not more than N = ", n,
-                ", so a read can miss a write");
-            detail::say_miss(out, "reading ", "writing ", *this);
-            say(out, ". Take R = ", repair.r, " or W = ", other_repair.w, ".");
+            say(out, "A read can miss a write, because R + W = ", r + w, " does not exceed N = ", n,
+                ".");
+            detail::say_miss(out, "a read from ", *this);
+            say(out, " Use R = ", repair.r, " or W = ", other_repair.w, ".");
             break;
         case finding_kind::writes_miss_writes:
-            say(out, "2W = ", 2 * w, " is not more than N = ", n,
-                ", so two writes can pass each other, and one is lost or a conflict");
-            detail::say_miss(out, "writing ", "writing ", *this);
-            say(out, ". Take W = ", repair.w, ", or let one client write each key.");
+            say(out, "Two writes can conflict or be lost, because 2W = ", 2 * w,
+                " does not exceed N = ", n, ".");
+            detail::say_miss(out, "a write to ", *this);
+            say(out, " Use W = ", repair.w, ", or let only one client write each key.");
             break;
         case finding_kind::sloppy_quorum:
-            say(out, "Responses of fallback nodes count, so R + W > N promises nothing");
-            detail::say_miss(out, "reading ", "writing ", *this);
-            say(out, ", and home nodes are those below ", n, ". Demand PR + PW > N: PR = ", r,
+            say(out, "A read can miss a write, because fallback nodes (numbered from ", n,
+                ") count towards a sloppy quorum.");
+            detail::say_miss(out, "a read from ", *this);
+            say(out, " Require PR + PW > N primary replicas, such as PR = ", r,
                 " and PW = ", n - r + 1, ".");
             break;
         case finding_kind::no_failure_allowed:
-            say(out, r == n ? "R = N" : "W = N", ": with one node down there are no ",
-                r == n ? "reads" : "writes", r == w ? " and no writes" : "", ". R = ", repair.r,
-                " and W = ", repair.w, " go on without ", repair.failures_tolerated(), ".");
+            say(out, "One failed replica stops all ", r == n ? "reads" : "writes",
+                r == w ? " and writes" : "", ". R = ", repair.r, " and W = ", repair.w,
+                " would tolerate ");
+            detail::say_failures(out, repair.failures_tolerated());
+            say(out, ".");
             break;
         case finding_kind::even_n:
-            say(out, "Majorities of N = ", repair.n,
-                " go on without as many nodes as those of N = ", n, ": ",
-                repair.failures_tolerated(), ". Take N = ", repair.n, " or N = ", n + 1, ".");
+            say(out, "With majority quorums, N = ", n, " tolerates ");
+            detail::say_failures(out, repair.failures_tolerated());
+            say(out, ", and so does N = ", repair.n, ". Use N = ", repair.n, " or N = ", n + 1,
+                ".");
             break;
         case finding_kind::not_atomic:
-            say(out, "A read may give a newer value than a later read");
+            say(out, "Reads are not linearizable while a write is in flight.");
             detail::say_inversion(out, *this);
-            say(out, ". If that matters, write what was read to W nodes before you return it.");
+            say(out, " To prevent that, let each read write its result back to W replicas.");
             break;
         case finding_kind::failed_write_stays:
-            say(out, "A write that fails is not undone");
+            say(out, "A failed write is not rolled back.");
             detail::say_inversion(out, *this);
-            say(out, ". Repeat it with the same version until it succeeds.");
+            say(out, " Retry it with the same version until it succeeds.");
             break;
         case finding_kind::timeout_is_unknown:
-            say(out, "A time-out is neither success nor failure");
+            say(out, "After a timeout, the outcome of a write is unknown.");
             if (!first.empty())
-                say(out, ": all of ", first, " may have written, and the responses been lost");
-            say(out, ". Make writes idempotent, and repeat them.");
+                say(out, " Replicas ", first,
+                    " may have stored it, and only their responses were lost.");
+            say(out, " Make writes idempotent, and retry them.");
             break;
     }
 }
@@ -26262,9 +26273,15 @@ constexpr void say_delay(Out& out, delay d) {
 
 template <class Out>
 constexpr void say_side(Out& out, const side& s) {
-    say(out, "zones ", s.zones);
-    if (s.reads == s.writes) return say(out, s.reads ? " read and write" : " are refused both");
-    say(out, s.reads ? " read, and are refused writes" : " write, and are refused reads");
+    say(out, s.zones.size() == 1 ? "zone" : "zones");
+    const char* separator = " ";
+    for (const unsigned zone : s.zones) {
+        say(out, separator, zone);
+        separator = ", ";
+    }
+    if (s.reads == s.writes)
+        return say(out, s.reads ? " can read and write" : " can neither read nor write");
+    say(out, s.reads ? " can only read" : " can only write");
 }
 
 constexpr const char* letter_of(choice c, const char* other) noexcept {
@@ -26387,22 +26404,22 @@ constexpr void pacelc::append_to(Out& out) const {
         detail::letter_of(otherwise(), "L"),
         consistent_ ? ": reads see all writes\n" : ": reads may miss writes\n");
     for (const cut& c : cuts_) {
-        say(out, "partition: ");
+        say(out, "during a partition: ");
         detail::say_side(out, c.first);
         say(out, "; ");
         detail::say_side(out, c.second);
-        say(out, c.is_stale() ? "; reads go stale" : "",
-            c.conflicts() ? ", writes conflict\n" : "\n");
+        say(out, c.is_stale() ? "; reads can be stale" : "",
+            c.conflicts() ? ", and writes can conflict\n" : "\n");
     }
     for (std::size_t zone = 0; zone < latencies_.size(); ++zone) {
         const zone_latency& l = latencies_[zone];
-        say(out, "else: in zone ", zone, " a read takes ");
+        say(out, "without a partition: in zone ", zone, " a read takes ");
         detail::say_delay(out, l.read);
         say(out, ", a write ");
         detail::say_delay(out, l.write);
-        say(out, "; the nearest replica alone ");
+        say(out, " (nearest replica: ");
         detail::say_delay(out, l.nearest);
-        say(out, "\n");
+        say(out, ")\n");
     }
 }
 
@@ -43878,6 +43895,112 @@ void observe(host_observer& observer, const any_hosted& p, const Event& e) {
 
 }
 
+// <coterie/core/detail/protocol_hooks.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::detail::hook {
+
+template <class Address>
+concept function_address = std::is_member_function_pointer_v<Address> ||
+                           std::is_function_v<std::remove_pointer_t<Address>>;
+
+struct any {
+    template <class T>
+    operator T() const;
+};
+
+#define COTERIE_DETAIL_HOOK(name, signature, ...)                                              \
+    struct name {                                                                              \
+        template <class P>                                                                     \
+        static constexpr bool is_in =                                                          \
+            requires(P& p, const P& const_p, typename P::output& out, const std::string& peer, \
+                     steady_time now) { __VA_ARGS__; };                                        \
+        template <class P, class... Leading>                                                   \
+        static constexpr bool takes = requires(                                                \
+            P& p, Leading... leading, typename P::output& out) { p.name(leading..., out); };   \
+        template <class P>                                                                     \
+        static constexpr bool is_near_miss = requires {                                        \
+            requires !is_in<P>;                                                                \
+            requires function_address<decltype(&P::name)> || takes<P> || takes<P, any> ||      \
+                         takes<P, any, any> || takes<P, any, any, any>;                        \
+        };                                                                                     \
+                                                                                               \
+        template <std::convertible_to<std::string_view> Text>                                  \
+        COTERIE_DETAIL_DEPRECATED("The host ignores the protocol's " #name                     \
+                                  ". It expects: " signature)                                  \
+        name(const Text& text)                                                                 \
+            : protocol_name(text) {}                                                           \
+                                                                                               \
+        std::string_view protocol_name;                                                        \
+    }
+
+COTERIE_DETAIL_HOOK(run_on, "void run_on(const host_traits& host)",
+    p.run_on(host_traits()));
+COTERIE_DETAIL_HOOK(try_restore, "expected<void, decode_error> try_restore(persist_token covers, const snapshot& saved)",
+    requires requires(persist_token covers, const typename P::snapshot& saved) { p.try_restore(covers, saved); });
+COTERIE_DETAIL_HOOK(explain_undecodable, "std::string explain_undecodable(reader& record)",
+    requires requires(reader& record) { p.explain_undecodable(record); });
+COTERIE_DETAIL_HOOK(storage_problem, "std::string storage_problem()",
+    p.storage_problem());
+
+COTERIE_DETAIL_HOOK(met, "void met(const std::string& peer, steady_time now, output& out)",
+    requires peer_protocol<P>);
+COTERIE_DETAIL_HOOK(stream_changed, "void stream_changed(const std::string& peer, stream_state state, steady_time now, output& out)",
+    requires stream_protocol<P>);
+COTERIE_DETAIL_HOOK(note_sender_version, "void note_sender_version(std::uint8_t newest)",
+    requires requires(const std::uint8_t newest) { p.note_sender_version(newest); });
+COTERIE_DETAIL_HOOK(take_changed_members, "std::optional<std::vector<std::string>> take_changed_members()",
+    requires member_protocol<P>);
+
+COTERIE_DETAIL_HOOK(why_not_ready, "std::string why_not_ready(steady_time since, steady_time now, output& out)",
+    p.why_not_ready(now, steady_time(), out));
+COTERIE_DETAIL_HOOK(has_proved_quorum, "bool has_proved_quorum() const",
+    const_p.has_proved_quorum());
+COTERIE_DETAIL_HOOK(waits, "std::vector<peer_wait> waits(steady_time now) const",
+    { const_p.waits(steady_time()) } -> std::same_as<std::vector<peer_wait>>);
+COTERIE_DETAIL_HOOK(give_up_on, "void give_up_on(const std::string& peer)",
+    p.give_up_on(peer));
+
+COTERIE_DETAIL_HOOK(continue_stop, "std::string continue_stop(const stop_progress& stop, steady_time now, output& out)",
+    requires requires(const stop_progress& stop) { p.continue_stop(stop, steady_time(), out); });
+COTERIE_DETAIL_HOOK(may_stop_host, "bool may_stop_host() const",
+    const_p.may_stop_host());
+COTERIE_DETAIL_HOOK(is_still_member, "bool is_still_member() const",
+    bool{const_p.is_still_member()});
+
+COTERIE_DETAIL_HOOK(is_intact, "bool is_intact() const",
+    p.is_intact());
+COTERIE_DETAIL_HOOK(hash_replica, "std::optional<replica_state_hash> hash_replica()",
+    std::optional<replica_state_hash>(p.hash_replica()));
+COTERIE_DETAIL_HOOK(outdated_option, "std::string outdated_option() const",
+    { const_p.outdated_option() } -> std::convertible_to<std::string>);
+
+#undef COTERIE_DETAIL_HOOK
+
+template <class P>
+inline constexpr bool needs_storage = !requires { requires !P::needs_storage; };
+template <class P>
+inline constexpr bool holds_data =
+    why_not_ready::is_in<P> && !requires { requires !P::holds_data; };
+template <class P>
+inline constexpr bool gossips_addresses = requires { requires P::gossips_addresses; };
+
+template <class P, class... Hooks>
+struct first_near_miss : std::type_identity<void> {};
+template <class P, class Hook, class... Others>
+struct first_near_miss<P, Hook, Others...>
+    : std::conditional_t<Hook::template is_near_miss<P>, std::type_identity<Hook>,
+                         first_near_miss<P, Others...>> {};
+
+template <class P>
+using near_miss = typename first_near_miss<
+    P, run_on, try_restore, explain_undecodable, storage_problem, met, stream_changed,
+    note_sender_version, take_changed_members, why_not_ready, has_proved_quorum, waits, give_up_on,
+    continue_stop, may_stop_host, is_still_member, is_intact, hash_replica, outdated_option>::type;
+
+template <class P>
+concept has_near_miss = !std::is_void_v<near_miss<P>>;
+
+}
+
 #endif
 
 #if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_REPLICATION) || defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_SIM_TEST)
@@ -45287,6 +45410,7 @@ private:
     [[nodiscard]] virtual seed_need need_of_seeds() const = 0;
     [[nodiscard]] virtual bool is_still_member() const = 0;
     [[nodiscard]] virtual std::optional<replica_state_hash> hash_replica() = 0;
+    [[nodiscard]] virtual std::string outdated_option() const = 0;
 
     using turn = std::pair<steady_time, std::size_t>;
 
@@ -45344,13 +45468,6 @@ private:
     template <class Hosted, class Call, class Done>
     friend class detail::typed_call;
     static constexpr bool is_persistent = persistent_protocol<P>;
-    static constexpr bool takes_part_in_stop =
-        requires(P& p, const stop_progress& stop, output& out) {
-            p.continue_stop(stop, steady_time(), out);
-        };
-    static constexpr bool takes_part_in_readiness = requires(P& p, steady_time time, output& out) {
-        p.why_not_ready(time, steady_time(), out);
-    };
     using codec_type = versioned_codec<message>;
 
     hosted(host& on, std::string name, P p)
@@ -45371,46 +45488,47 @@ private:
         return held_messages_.size() + held_events_.size();
     }
     [[nodiscard]] bool is_flushed() const override {
-        if constexpr (requires { protocol_.may_stop_host(); }) return protocol_.may_stop_host();
+        if constexpr (detail::hook::may_stop_host::is_in<P>) return protocol_.may_stop_host();
         return true;
     }
     [[nodiscard]] std::string continue_stop([[maybe_unused]] const stop_progress& stop) override {
-        if constexpr (takes_part_in_stop) return protocol_.continue_stop(stop, now(), out_);
+        if constexpr (detail::hook::continue_stop::is_in<P>)
+            return protocol_.continue_stop(stop, now(), out_);
         return is_flushed() || stop.stage == stop_stage::finishing ? "" : "may_stop_host is false";
     }
     [[nodiscard]] std::string why_not_ready([[maybe_unused]] steady_time since) override {
-        if constexpr (takes_part_in_readiness) return protocol_.why_not_ready(since, now(), out_);
+        if constexpr (detail::hook::why_not_ready::is_in<P>)
+            return protocol_.why_not_ready(since, now(), out_);
         return {};
     }
     [[nodiscard]] std::vector<peer_wait> waits() const override {
-        if constexpr (requires {
-                          { protocol_.waits(now()) } -> std::same_as<std::vector<peer_wait>>;
-                      }) {
+        if constexpr (detail::hook::waits::is_in<P>) {
             if (is_started_) return protocol_.waits(now());
         }
         return {};
     }
     void give_up_on([[maybe_unused]] const std::string& peer) override {
-        if constexpr (requires { protocol_.give_up_on(peer); })
+        if constexpr (detail::hook::give_up_on::is_in<P>)
             guard([&] { protocol_.give_up_on(peer); });
     }
     [[nodiscard]] detail::seed_need need_of_seeds() const override {
-        if constexpr (requires { protocol_.has_proved_quorum(); }) {
+        if constexpr (detail::hook::has_proved_quorum::is_in<P>) {
             if (protocol_.has_proved_quorum()) return detail::seed_need::has_quorum;
         }
-        constexpr bool holds_data =
-            takes_part_in_readiness && !requires { requires !P::holds_data; };
-        return holds_data ? detail::seed_need::needs_seed : detail::seed_need::none;
+        return detail::hook::holds_data<P> ? detail::seed_need::needs_seed
+                                           : detail::seed_need::none;
     }
     [[nodiscard]] bool is_still_member() const override {
-        if constexpr (requires { bool{protocol_.is_still_member()}; })
-            return protocol_.is_still_member();
+        if constexpr (detail::hook::is_still_member::is_in<P>) return protocol_.is_still_member();
         return false;
     }
     [[nodiscard]] std::optional<replica_state_hash> hash_replica() override {
-        if constexpr (requires { std::optional<replica_state_hash>(protocol_.hash_replica()); })
-            return protocol_.hash_replica();
+        if constexpr (detail::hook::hash_replica::is_in<P>) return protocol_.hash_replica();
         return std::nullopt;
+    }
+    [[nodiscard]] std::string outdated_option() const override {
+        if constexpr (detail::hook::outdated_option::is_in<P>) return protocol_.outdated_option();
+        return {};
     }
 
     void start();
@@ -45511,7 +45629,16 @@ public:
     }
 
     template <hostable_protocol P>
-    expected<hosted<P>*, host_error> add(std::string_view protocol_name, P p);
+        requires(!detail::hook::has_near_miss<P>)
+    expected<hosted<P>*, host_error> add(std::string_view protocol_name, P p) {
+        return add_protocol(protocol_name, std::move(p));
+    }
+
+    template <hostable_protocol P>
+        requires detail::hook::has_near_miss<P>
+    expected<hosted<P>*, host_error> add(detail::hook::near_miss<P> name, P p) {
+        return add_protocol(name.protocol_name, std::move(p));
+    }
 
     template <hostable_protocol P>
     [[nodiscard]] hosted<P>* find(std::string_view protocol_name) const;
@@ -45705,6 +45832,8 @@ private:
     [[nodiscard]] callback<void()> take_timer(timer_map::iterator at);
     void run_timers(steady_time time);
     void wake_protocols(steady_time time);
+    template <hostable_protocol P>
+    expected<hosted<P>*, host_error> add_protocol(std::string_view protocol_name, P p);
     [[nodiscard]] std::optional<host_error> check_name(std::string_view protocol_name) const;
     void adopt(std::unique_ptr<detail::any_hosted> owned);
     [[nodiscard]] host_traits traits_for(std::string_view protocol_name, group_commit* log,
@@ -46334,20 +46463,19 @@ COTERIE_DETAIL_DECL void host::tell_stopped(std::string left_behind) {
 namespace coterie::inline COTERIE_DETAIL_ABI {
 
 template <hostable_protocol P>
-expected<hosted<P>*, host_error> host::add(std::string_view protocol_name, P p) {
+expected<hosted<P>*, host_error> host::add_protocol(std::string_view protocol_name, P p) {
     assert_own_thread();
     if (auto bad = check_name(protocol_name)) return unexpected(*std::move(bad));
     std::unique_ptr<group_commit> log;
     if constexpr (persistent_protocol<P>) {
         const auto opened = open_log(std::string(protocol_name));
-        constexpr bool runs_in_memory = requires { requires !P::needs_storage; };
         if (opened.has_value()) {
             log = std::make_unique<group_commit>(*opened);
-        } else if (!runs_in_memory || opened.error().code != host_errc::no_storage) {
+        } else if (detail::hook::needs_storage<P> || opened.error().code != host_errc::no_storage) {
             return unexpected(opened.error());
         }
     }
-    if constexpr (requires { p.run_on(host_traits()); }) {
+    if constexpr (detail::hook::run_on::is_in<P>) {
         const host_traits told = traits_for(protocol_name, log.get(), detail::tag_of<P>);
         p.run_on(told);
     }
@@ -46358,7 +46486,7 @@ expected<hosted<P>*, host_error> host::add(std::string_view protocol_name, P p) 
     if constexpr (persistent_protocol<P>) {
         if (auto bad = added->recover()) return unexpected(*std::move(bad));
     }
-    if constexpr (requires { requires P::gossips_addresses; }) expect_address_gossip();
+    if constexpr (detail::hook::gossips_addresses<P>) expect_address_gossip();
     adopt(std::move(owned));
     return added;
 }
@@ -46603,7 +46731,7 @@ decltype(auto) hosted<P>::call(F&& f) {
 
 template <hostable_protocol P>
 void hosted<P>::tear_unless_intact() {
-    if constexpr (requires { protocol_.is_intact(); }) {
+    if constexpr (detail::hook::is_intact::is_in<P>) {
         if (!protocol_.is_intact()) tear();
     }
 }
@@ -46649,13 +46777,13 @@ void hosted<P>::wake() {
 
 template <hostable_protocol P>
 void hosted<P>::stream_changed(const std::string& peer, stream_state state) {
-    if constexpr (stream_protocol<P>)
+    if constexpr (detail::hook::stream_changed::is_in<P>)
         step([&] { protocol_.stream_changed(peer, state, now(), out_); });
 }
 
 template <hostable_protocol P>
 void hosted<P>::met(const std::string& peer) {
-    if constexpr (peer_protocol<P>) step([&] { protocol_.met(peer, now(), out_); });
+    if constexpr (detail::hook::met::is_in<P>) step([&] { protocol_.met(peer, now(), out_); });
 }
 
 template <hostable_protocol P>
@@ -46733,7 +46861,7 @@ void hosted<P>::receive(const std::string& from, channel via, reader& r) {
     remember_version(from, newest);
     const message& decoded = **m;
     step([&] {
-        if constexpr (requires { protocol_.note_sender_version(newest); })
+        if constexpr (detail::hook::note_sender_version::is_in<P>)
             protocol_.note_sender_version(newest);
         const auto taken = protocol_.receive(from, decoded, now(), out_);
         if (taken.has_value()) return;
@@ -46793,7 +46921,8 @@ void hosted<P>::send(const outgoing<std::string, message>& m) {
         if constexpr (text_form<message>) (label += ' ') += to_string(m.message);
     }
     ++host_->status_.sent;
-    if (!takes_part_in_stop && m.via == channel::stream) host_->relies_on_streams_ = true;
+    if (!detail::hook::continue_stop::is_in<P> && m.via == channel::stream)
+        host_->relies_on_streams_ = true;
     host_->transmit(m.to, m.via, packet_, label);
 }
 
@@ -46892,7 +47021,7 @@ void hosted<P>::carry_out() {
     guard([this] {
         persist();
 
-        if constexpr (member_protocol<P>) {
+        if constexpr (detail::hook::take_changed_members::is_in<P>) {
             if (auto names = protocol_.take_changed_members())
                 host_->take_members(name_, *std::move(names));
         }
@@ -47008,7 +47137,7 @@ std::optional<host_error> hosted<P>::recover() {
         const auto found = decode_version<typename P::snapshot>(r);
         if (!found.has_value()) return detail::refusal_of("snapshot: ", found.error());
         if (!r.finish()) return detail::refusal_of("snapshot: ", r.error());
-        if constexpr (requires { protocol_.try_restore(covered, *found); }) {
+        if constexpr (detail::hook::try_restore::is_in<P>) {
             const auto restored = protocol_.try_restore(covered, *found);
             if (restored.has_value()) return std::nullopt;
             return detail::refusal_of("state in the snapshot: ", restored.error());
@@ -47020,7 +47149,7 @@ std::optional<host_error> hosted<P>::recover() {
     const auto replay = [this](persist_token number, reader& r) -> std::optional<std::string> {
         [[maybe_unused]] reader unread = r;
         const auto found = decode_version<typename P::record>(r);
-        if constexpr (requires { protocol_.explain_undecodable(unread); }) {
+        if constexpr (detail::hook::explain_undecodable::is_in<P>) {
             std::string why = found.has_value() ? "" : protocol_.explain_undecodable(unread);
             if (!why.empty()) return why;
         }
@@ -47030,7 +47159,7 @@ std::optional<host_error> hosted<P>::recover() {
             "replay", [&]() -> decltype(auto) { return protocol_.replay(number, *found); });
     };
     if (auto bad = read_log(restore, replay)) return bad;
-    if constexpr (requires { protocol_.storage_problem(); }) {
+    if constexpr (detail::hook::storage_problem::is_in<P>) {
         if (std::string why = protocol_.storage_problem(); !why.empty())
             return host_error{host_errc::storage, std::move(why)};
     }
@@ -55676,6 +55805,9 @@ struct raft_state {
     ~raft_state();
 
     void run_on(const host_traits& host);
+
+    [[nodiscard]] std::vector<std::string> first_voters() const;
+    [[nodiscard]] std::string outdated_option() const;
     void restore(persist_token token, const raft_snapshot& s);
     void note_start(steady_time now);
     [[nodiscard]] raft_status status(std::uint64_t first, std::uint64_t last) const;
@@ -56197,6 +56329,8 @@ public:
     [[nodiscard]] bool has_proved_quorum() const noexcept {
         return !leader_.empty() && term_of(commit_) == term_;
     }
+
+    [[nodiscard]] std::string outdated_option() const { return raft_state::outdated_option(); }
 
     std::optional<std::vector<std::string>> take_changed_members() {
         if (!std::exchange(has_changed_members_, false)) return std::nullopt;
@@ -57597,6 +57731,8 @@ public:
 
     [[nodiscard]] bool has_proved_quorum() const noexcept { return raft_.has_proved_quorum(); }
 
+    [[nodiscard]] std::string outdated_option() const { return raft_.outdated_option(); }
+
     auto take_changed_members() { return raft_.take_changed_members(); }
 
 private:
@@ -58223,6 +58359,21 @@ COTERIE_DETAIL_DECL void detail::raft_state::run_on(const host_traits& host) {
     check_.run_on(host, options_);
 }
 
+COTERIE_DETAIL_DECL std::vector<std::string> detail::raft_state::first_voters() const {
+    std::vector<std::string> voters = identity_.first_voters;
+    std::sort(voters.begin(), voters.end());
+    voters.erase(std::unique(voters.begin(), voters.end()), voters.end());
+    return voters;
+}
+
+COTERIE_DETAIL_DECL std::string detail::raft_state::outdated_option() const {
+    const std::vector<std::string> listed = first_voters();
+
+    if (listed.empty() || listed == members_.voters) return {};
+    return "first_voters differs from the cluster's voters; update it for the next start, or the "
+           "listed nodes can bootstrap a second cluster on empty disks";
+}
+
 COTERIE_DETAIL_DECL raft_status detail::raft_state::status(std::uint64_t first,
                                                            std::uint64_t last) const {
     raft_status s{
@@ -58286,10 +58437,7 @@ COTERIE_DETAIL_DECL void detail::raft_state::note_start(steady_time now) {
     last_read_ = (random_() ^ start_number_) >> 2;
 
     if (applied_ == 0 && !identity_.first_voters.empty()) {
-        std::vector<std::string> voters = identity_.first_voters;
-        std::sort(voters.begin(), voters.end());
-        voters.erase(std::unique(voters.begin(), voters.end()), voters.end());
-        members_ = {.voters = std::move(voters),
+        members_ = {.voters = first_voters(),
                     .election_rule = identity_.election_rule,
                     .commit_rule = identity_.commit_rule};
     }
@@ -79255,6 +79403,12 @@ public:
         label_.name_cluster(host.cluster);
     }
 
+    [[nodiscard]] std::string outdated_option() const {
+        if (!options_.is_new_cluster || !has_run_before_) return {};
+        return "is_new_cluster is still set; clear it for the next start, or this node will serve "
+               "without its keys after it loses its disk";
+    }
+
     void start(steady_time now, output& out);
     expected<void, error> receive(const address& from, const message& m, steady_time now,
                                   output& out);
@@ -79486,6 +79640,7 @@ private:
     std::uint64_t marked_ = 0;
     bool is_mark_unwritten_ = false;
     bool is_mark_judged_ = false;
+    bool has_run_before_ = false;
     steady_time rejoin_at_;
     std::uint64_t told_ready_ = 0;
 
@@ -84599,6 +84754,7 @@ void basic_replica<Key, Value, Mistakes>::adopt_view() {
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::on_mark(std::uint64_t mark) {
     marked_ = mark;
+    has_run_before_ = mark != 0;
 
     if (compares() && !options_.is_restored) needed_ring_ = marks_.later_view(mark);
 }
@@ -84811,6 +84967,8 @@ public:
         return copies_.waits([this](const auto& node) { return requests_.is_reachable(node); },
                              now);
     }
+
+    [[nodiscard]] std::string outdated_option() const { return copies_.outdated_option(); }
 
     void start(steady_time now, output& out) {
         requests_.start(now, out);

@@ -55,7 +55,7 @@ struct context_access;
 /// The set of events that a replica has seen, with gaps.
 ///
 /// A regular type, partially ordered by inclusion, and totally by `total_less`. Equal sets are equal values.
-/// Complexity: as version_vector, and logarithmic in the number of gaps. Thread safety: that of a value.
+/// Complexity: as version_vector, and logarithmic in the number of gaps. Thread safety: only concurrent reads are safe.
 template <replica_name Replica = replica_id>
 class causal_context {
 public:

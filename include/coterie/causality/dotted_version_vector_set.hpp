@@ -42,7 +42,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 ///
 /// A regular type, partially ordered. `total_less` orders it totally, if its values have a total order, or no `<` and a
 /// codec.
-/// Complexity: linear in the number of servers and of siblings. Thread safety: that of a value.
+/// Complexity: linear in the number of servers and of siblings. Thread safety: only concurrent reads are safe.
 template <std::regular Value, replica_name Replica = replica_id>
 class dotted_version_vector_set {
 public:

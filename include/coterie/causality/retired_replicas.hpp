@@ -33,7 +33,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 /// The replicas that are gone for good, with their last events.
 ///
 /// A regular type. Merging two gives their union.
-/// Complexity: logarithmic; linear in the markers for functions that take contexts. Thread safety: that of a value.
+/// Complexity: logarithmic; linear in the markers for functions that take contexts. Thread safety: only concurrent reads are safe.
 template <replica_name Replica = replica_id>
 class retired_replicas {
 public:

@@ -32,7 +32,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 /// The events that each member has seen, and so those that all have seen.
 ///
 /// A regular type. A member is named by its replica. If it writes under several names, give it a type of its own.
-/// Complexity: linear in members times replicas; of observe, linear in replicas. Thread safety: that of a value.
+/// Complexity: linear in members times replicas; of observe, linear in replicas. Thread safety: only concurrent reads are safe.
 template <replica_name Replica = replica_id, std::equality_comparable Member = Replica>
 class stability_frontier {
 public:

@@ -37,7 +37,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 ///
 /// A regular type, partially ordered by causality. To sort it, or to use it as a key of a std::set or std::map, pass
 /// `total_less`.
-/// Complexity: as version_vector. Thread safety: that of a value.
+/// Complexity: as version_vector. Thread safety: only concurrent reads are safe.
 template <replica_name Replica = replica_id>
 class vector_clock {
 public:

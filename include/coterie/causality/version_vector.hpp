@@ -40,7 +40,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 ///
 /// A regular type, partially ordered. To sort it, or to use it as a key of a std::set or std::map, pass `total_less`.
 /// Complexity: look-ups are logarithmic in the number of replicas. Merge and comparison are linear, and fast if both
-/// have the same replicas. Thread safety: that of a value.
+/// have the same replicas. Thread safety: only concurrent reads are safe.
 template <replica_name Replica = replica_id>
 class version_vector {
     struct cursor;

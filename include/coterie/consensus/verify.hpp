@@ -199,7 +199,7 @@ private:
             return tell(unexpected(lacks_id ? verify_errc::no_cluster_id : verify_errc::no_leader),
                         now, out);
         }
-        // ec43dc4 would take the entry for a new session. A cluster with an id has no such member.
+        // 0.1.1 would take the entry for a new session. A cluster with an id has no such member.
         if (now >= ask_at_ && has_id && !r.raft_.leader().empty()) {
             const typename R::entry request{.sequence = this->number};
             replica_digest<R>::propose(r, std::span(&request, 1), now, out);

@@ -67,7 +67,7 @@ namespace detail {
 inline void log_limits(const keyspace_limits& own, std::optional<keyspace_limits>& logged,
                        hosted<replicated_keys>& keys) {
     keys.call([&](replicated_keys& k, steady_time now, replicated_keys::output& out) {
-        // Without a cluster id a member may run ec43dc4, which keeps the limits that it has.
+        // Without a cluster id a member may run 0.1.1, which keeps the limits that it has.
         const keyspace_limits wanted = k.log().cluster_id() != 0 ? own : k.machine().limits();
         if (logged != wanted && k.submit(keyspace::set_limits(wanted), now, out).has_value())
             logged = wanted;

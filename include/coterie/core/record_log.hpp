@@ -551,7 +551,7 @@ auto record_log<Files>::repair() -> result<void> {
     leftovers_.reset();
     if (segments_.empty()) return {};
     if (const auto trimmed = trim_first_segment(); !trimmed.has_value()) return trimmed;
-    // The high-water mark lags after a loss of power, and after ec43dc4 has written the log.
+    // The high-water mark lags after a loss of power, and after 0.1.1 has written the log.
     if (progress_.last() == progress()) return {};
     return progress_.replace(files_, progress(), salt_);
 }

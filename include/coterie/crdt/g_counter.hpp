@@ -44,7 +44,7 @@ class pn_counter;
 /// A counter that only grows.
 ///
 /// A regular type; a lattice. Complexity: linear in the number of replicas; an increment (amortised) and the merge of a
-/// delta are logarithmic. Only a new replica may allocate. Thread safety: that of a value.
+/// delta are logarithmic. Only a new replica may allocate. Thread safety: only concurrent reads are safe.
 template <causality::replica_name Replica = causality::replica_id>
 class g_counter {
     struct cursor;

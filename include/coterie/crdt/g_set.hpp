@@ -35,7 +35,7 @@ class two_phase_set;
 /// A set that only grows.
 ///
 /// A regular type; a lattice. Elements lie sorted in chunks of 128. Complexity: contains and add logarithmic, plus a
-/// chunk; merge linear, and for a small delta an add for each element. Thread safety: that of a value.
+/// chunk; merge linear, and for a small delta an add for each element. Thread safety: only concurrent reads are safe.
 template <sorted_key T>
 class g_set : public detail::journaled<g_set<T>> {
     static_assert(detail::check_sorted_key<T>());
@@ -120,7 +120,7 @@ private:
 
 /// A set where a removed element never comes back.
 ///
-/// A regular type; a lattice. Complexity: as g_set. Thread safety: that of a value.
+/// A regular type; a lattice. Complexity: as g_set. Thread safety: only concurrent reads are safe.
 template <sorted_key T>
 class two_phase_set : public detail::journaled<two_phase_set<T>> {
     struct cursor;

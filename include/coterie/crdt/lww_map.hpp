@@ -42,7 +42,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 ///
 /// A regular type; a lattice. Rows lie sorted by key, in chunks of up to 128. Complexity: find logarithmic; assign
 /// and remove as that, plus a chunk; merge linear, and for a small delta an assignment for each row. Thread safety:
-/// that of a value.
+/// only concurrent reads are safe.
 template <sorted_key Key, register_value Value,
           std::totally_ordered Timestamp = causality::hybrid_timestamp,
           causality::replica_name Replica = causality::replica_id>

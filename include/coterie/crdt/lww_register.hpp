@@ -41,7 +41,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 /// A register where the latest assignment wins.
 ///
 /// A regular type; a lattice. It keeps the assignment with the largest (timestamp, replica, value). Complexity:
-/// constant, plus comparing and copying values. Thread safety: that of a value.
+/// constant, plus comparing and copying values. Thread safety: only concurrent reads are safe.
 template <register_value T, std::totally_ordered Timestamp = causality::hybrid_timestamp,
           causality::replica_name Replica = causality::replica_id>
 class lww_register {

@@ -34,7 +34,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 ///
 /// A regular type; a lattice. Complexity: assign and clear linear in what they replace. The merge of a small delta is
 /// logarithmic in the number of concurrent assignments; if it names a new replica, it also costs an insertion into
-/// causal_context. Thread safety: that of a value.
+/// causal_context. Thread safety: only concurrent reads are safe.
 template <register_value T, causality::replica_name Replica = causality::replica_id>
 class mv_register
     : public detail::causal_value<mv_register<T, Replica>,

@@ -72,7 +72,7 @@ struct store_for;
 /// linear, and builds an index: 8 bytes for each live event, and 120 for each 512 events of a replica of which any is
 /// alive. An update can build it too. With string or integer keys, changes also fill a hash table of 16 to 32 bytes
 /// for each key, which finds most keys in constant time. Copies omit both.
-/// Thread safety: that of a value.
+/// Thread safety: only concurrent reads are safe.
 template <sorted_key Key, lattice Value, causality::replica_name Replica = causality::replica_id>
 class or_map
     : public detail::causal_value<

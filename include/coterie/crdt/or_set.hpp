@@ -11,6 +11,7 @@
 //   for (const auto& x : cart) ...
 //
 // Guarantees: an element is in the set if somebody added it and nobody who saw that has removed it. Loses: nothing.
+// `merge` is inherited from detail/causal_value.hpp, and docs/architecture.md leads to its rule.
 // If the remove must win, take rw_set. If nothing is ever removed, g_set is smaller.
 // Source: Bieniusa et al., "An Optimized Conflict-free Replicated Set", arXiv:1210.3368; Almeida, Shoker and Baquero,
 // "Delta State Replicated Data Types", arXiv:1603.01529.
@@ -42,7 +43,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 /// index unless they are few, and about 120 bytes for each 512 events of a replica of which any is alive. Below 384
 /// elements the index may be half as large again. A set of strings or trivial values reserves room for deltas that are
 /// late, at most 5.4 times `sizeof(T)` for each element.
-/// Thread safety: that of a value.
+/// Thread safety: only concurrent reads are safe.
 template <std::regular T, causality::replica_name Replica = causality::replica_id>
     requires keyed_hashable<T>
 class or_set

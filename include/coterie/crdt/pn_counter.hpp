@@ -30,7 +30,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
 /// A counter that goes up and down. The value may be below zero.
 ///
-/// A regular type; a lattice. Complexity: as g_counter. Thread safety: that of a value.
+/// A regular type; a lattice. Complexity: as g_counter. Thread safety: only concurrent reads are safe.
 template <causality::replica_name Replica = causality::replica_id>
 class pn_counter {
     struct cursor;

@@ -39,7 +39,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 /// A set where a remove wins over a concurrent add.
 ///
 /// A regular type; a lattice. Complexity: contains, add and remove logarithmic in the number of elements; merge as
-/// that of an or_map. Thread safety: that of a value.
+/// that of an or_map. Thread safety: only concurrent reads are safe.
 template <sorted_key T, causality::replica_name Replica = causality::replica_id>
 class rw_set : public detail::causal_value<
                    rw_set<T, Replica>,

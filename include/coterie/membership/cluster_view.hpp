@@ -76,7 +76,7 @@ struct cluster_member {
 /// All members, in any order, and the known broken links.
 ///
 /// Every view has a decision. A name that is there twice counts twice. A link to a place that does not exist, or of a
-/// member to itself, is ignored. Thread safety: that of a value. The memory that it points to must outlive it.
+/// member to itself, is ignored. Thread safety: only concurrent reads are safe. The memory that it points to must outlive it.
 struct cluster_view {
     /// A member that does not reach another one, as positions in `members`.
     struct broken_link {

@@ -105,7 +105,7 @@ private:
 
 /// All members that a node knows. The node itself and members that died or left lately are among them.
 ///
-/// Thread safety: that of a value that somebody else changes.
+/// Thread safety: read it only on the thread that calls its protocol.
 class member_list {
 public:
     member_list(const member_list&) = delete;

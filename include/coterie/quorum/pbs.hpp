@@ -138,7 +138,7 @@ struct estimate {
 
 /// The result of a simulation: how stale reads are, and how long they take.
 ///
-/// Thread safety: that of a value. Complexity: questions logarithmic, quantiles constant.
+/// Thread safety: only concurrent reads are safe. Complexity: questions logarithmic, quantiles constant.
 class staleness {
 public:
     /// Returns the probability that a read sees a write, or a later one, if it starts `t` after the acknowledgement.

@@ -119,7 +119,7 @@ enum class verdict : std::uint8_t {
 /// asked, change nothing. Report a node as failed only if you no longer want its answer. For a time-out of the whole
 /// request, report nothing.
 ///
-/// A regular type of three words and the rule; allocates nothing. Thread safety: that of a value.
+/// A regular type of three words and the rule; allocates nothing. Thread safety: only concurrent reads are safe.
 template <quorum_rule Rule>
 class tally {
 public:

@@ -209,6 +209,8 @@ public:
         return copies_.waits([this](const auto& node) { return requests_.is_reachable(node); },
                              now);
     }
+    /// See `replica::outdated_option`.
+    [[nodiscard]] std::string outdated_option() const { return copies_.outdated_option(); }
     /// As core/protocol.hpp asks.
     void start(steady_time now, output& out) {
         requests_.start(now, out);

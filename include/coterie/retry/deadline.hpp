@@ -17,7 +17,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 /// The time by which a call must have ended.
 ///
-/// A default deadline is none. Thread safety: that of a value.
+/// A default deadline is none. Thread safety: only concurrent reads are safe.
 class deadline {
 public:
     constexpr deadline() = default;

@@ -411,7 +411,7 @@ auto idempotency_table<Key, Result, Store>::forget(const stored_call<Key, Result
         const bool is_endless = span == no_limit || call.record->until == no_limit;
         since = is_endless ? ledger_.latest : call.record->until - span;
     } else if (since == steady_time::min()) {
-        // A record of 6e15778 was written before its own end, and before this table was first used. The options
+        // A record of 0.1.0 was written before its own end, and before this table was first used. The options
         // cannot tell more, since they may have changed.
         since = first_use_.value_or(ledger_.latest);
         if (call.record->until < since) since = call.record->until;

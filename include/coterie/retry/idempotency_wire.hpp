@@ -61,7 +61,7 @@ private:
         return x;
     }
 
-    // Where ec43dc4 has `until`, 6e15778 has the byte that says whether there is a result. Misread as a time, that
+    // Where 0.1.1 has `until`, 0.1.0 has the byte that says whether there is a result. Misread as a time, that
     // byte is -1 ns for a finished call and 0 for one in flight. The record would be over at once, and the call would
     // run again.
     static constexpr bool looks_like_6e15778(const retry::call_record<Result>& x) {

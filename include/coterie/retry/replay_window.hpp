@@ -37,7 +37,7 @@ enum class replay_verdict : std::uint8_t {
 ///
 /// It remembers the largest number, and which of the `Size` numbers up to it came. A message that `Size` or more
 /// newer ones have overtaken is lost. 1,024 numbers are 10 ms of a sender that sends 100,000 messages a second.
-/// Complexity: constant. Memory: Size / 8 + 16 bytes. Thread safety: that of a value.
+/// Complexity: constant. Memory: Size / 8 + 16 bytes. Thread safety: only concurrent reads are safe.
 template <std::size_t Size = 1024>
     requires(Size > 0 && Size % 64 == 0)
 class replay_window {

@@ -62,7 +62,7 @@ enum class sequence_verdict : std::uint8_t {
 ///
 /// It is a value with a codec. Store it with the data that it guards, in the same transaction. `Retained` is the
 /// number of answers that the receiver keeps to give again; Kafka's brokers keep 5. Complexity: constant, 16 bytes.
-/// Thread safety: that of a value.
+/// Thread safety: only concurrent reads are safe.
 template <std::uint64_t Retained = 5>
 class sequence_window {
 public:
@@ -112,7 +112,7 @@ enum class sequence_errc : std::uint8_t {
 /// Numbers the messages of one producer, for each partition from 0.
 ///
 /// It is a value, with a codec if partitions are ordered. A producer that stores it with its messages goes on in the
-/// same epoch after a restart. Thread safety: that of a value.
+/// same epoch after a restart. Thread safety: only concurrent reads are safe.
 template <keyed_hashable Partition>
 class producer_sequencer {
 public:

@@ -38,7 +38,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 /// Deprecated: use file_errc.
 using disk_errc COTERIE_DETAIL_DEPRECATED("use file_errc") = file_errc;
-using coterie::describe;  // NOLINT(misc-unused-using-decls): 6e15778 had sim::describe(disk_errc).
+using coterie::describe;  // NOLINT(misc-unused-using-decls): 0.1.0 had sim::describe(disk_errc).
 
 /// The behaviour of a simulated disk: speed, size, failures, losses at a crash.
 struct disk_profile {

@@ -125,7 +125,7 @@ struct trace_options {
 /// A record of the events of a run.
 ///
 /// Complexity: record is constant, and linear in the text. Memory: 32 bytes for each event, and its text; it is given
-/// back in blocks of 1024 events. Thread safety: that of a value. Copies are independent; there is no ==.
+/// back in blocks of 1024 events. Thread safety: only concurrent reads are safe. Copies are independent; there is no ==.
 class trace {
 public:
     /// The most nodes of a trace. Numbers of nodes are below it.

@@ -28,7 +28,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::trace {
 
 /// An index of the send of each message in a trace.
 ///
-/// Complexity: made in n log n; a question in log n. Thread safety: that of a value.
+/// Complexity: made in n log n; a question in log n. Thread safety: only concurrent reads are safe.
 class trace_sends {
 public:
     /// The index of a send that is not in the trace.

@@ -17,7 +17,7 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::causality::detail {
 
-/// Ranges by replica, then by counter. No two of them meet. Thread safety: that of a value.
+/// Ranges by replica, then by counter. No two of them meet. Thread safety: only concurrent reads are safe.
 template <class Range>
 class dot_cloud {
     using replica = decltype(Range::replica);

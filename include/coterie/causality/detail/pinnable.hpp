@@ -13,7 +13,7 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::causality::detail {
 
-/// A `T`, or a `Heap` that stands for it and converts to it. Thread safety: that of a value.
+/// A `T`, or a `Heap` that stands for it and converts to it. Thread safety: only concurrent reads are safe.
 template <class T, class Heap = T>
 class pinnable {
 public:

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// The checkers under the names that 6e15778 gave them in sim. Only deprecated headers include this one, so sim itself
+// The checkers under the names that 0.1.0 gave them in sim. Only deprecated headers include this one, so sim itself
 // does not depend on check.
 
 #include <coterie/check/bounded_staleness.hpp>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// The readers of recorded histories as 6e15778 had them in sim, where a register holds a whole number and has no key.
+// The readers of recorded histories as 0.1.0 had them in sim, where a register holds a whole number and has no key.
 
 #include <cstddef>
 #include <cstdint>

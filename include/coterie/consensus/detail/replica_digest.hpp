@@ -4,7 +4,7 @@
 // How each node of `replicated` responds to a comparison of replicas. consensus/verify.hpp has the node that asks.
 //
 // The request and the responses are entries of the log. So all nodes hash the state at one index, and no new message is needed.
-// A node of b52dca7c takes each such entry for the time 0 with a session timeout above 146 years, which changes nothing.
+// A node of 0.2.0 takes each such entry for the time 0 with a session timeout above 146 years, which changes nothing.
 
 #include <cstddef>
 #include <cstdint>

@@ -32,7 +32,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 /// A value, or none. A regular type.
 ///
 /// Only `share` makes a second owner; a copy has a value of its own, so that no later change pays for it. Thread
-/// safety: that of a value. Owners that share one may be used by different threads.
+/// safety: only concurrent reads are safe. Owners that share one may be used by different threads.
 template <class T>
 class copy_on_write {
 public:

@@ -24,7 +24,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 ///
 /// Only the outermost search tries layouts. One release wrote all parts of a value, and a wrong layout often shows
 /// only in the bytes after a part. A valid reading wins over an error, then a likely one over an unlikely one, then
-/// the one that gets further, then that of ec43dc4. Bytes are read at most three times, and once if no codec asks.
+/// the one that gets further, then that of 0.1.1. Bytes are read at most three times, and once if no codec asks.
 class layout_search {
 public:
     explicit constexpr layout_search(reader& r) noexcept
@@ -101,7 +101,7 @@ private:
     rank first_;
 };
 
-/// Whether the caller says that 6e15778 wrote the bytes. Only then does a decoder accept what that release wrote
+/// Whether the caller says that 0.1.0 wrote the bytes. Only then does a decoder accept what that release wrote
 /// and later ones refuse as hostile.
 [[nodiscard]] constexpr bool is_named_6e15778(const reader& r) noexcept {
     return r.limits().written_by == wire_release::commit_6e15778;

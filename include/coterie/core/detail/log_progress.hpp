@@ -5,7 +5,7 @@
 //
 // A segment that was cut short looks like one that a crash has torn, and a removed segment leaves no trace at all. So
 // the file `durable` says how far the log had come. It is written after what it describes is durable: it may lag, but
-// it never leads. A log of ec43dc4 has no such file, and that release leaves an existing one alone, which then lags.
+// it never leads. A log of 0.1.1 has no such file, and that release leaves an existing one alone, which then lags.
 //
 // The file has the header of all files of a log, and then entries of 28 bytes. An entry is appended after each sync,
 // without a sync of its own, because a `file_system` cannot overwrite. Now and then the file is replaced durably.

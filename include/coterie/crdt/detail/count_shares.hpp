@@ -9,7 +9,7 @@
 // A share is a running total, and its delta removes only the share before it. While a delta is missing, an older share
 // of the same replica therefore stays alive. Its writer has already replaced it, so only the latest share counts.
 //
-// 6e15778 kept the whole counter under the dot of each update, and joined these counters. They cannot become shares:
+// 0.1.0 kept the whole counter under the dot of each update, and joined these counters. They cannot become shares:
 // if B and C both saw A count 3, each of their counters has that 3, and a sum would have it twice. So a share can
 // carry such a counter. The value is the join of the carried counters plus the sum of the shares. An old entry is
 // converted without a look at any other, so all replicas have the same under its dot, whenever they read it.
@@ -58,7 +58,7 @@ concept shareable = counts_of<Value> != 0;
 template <shareable Value>
 struct count_share {
     std::array<std::uint64_t, counts_of<Value>> counts{};
-    /// What was counted under 6e15778 or by a replicator of 0.3.0: one counter that is not empty, or none. An optional
+    /// What was counted under 0.1.0 or by a replicator of 0.3.0: one counter that is not empty, or none. An optional
     /// would make every share much larger.
     coterie::detail::copy_on_write<Value> carried;
 

@@ -4,8 +4,8 @@
 // The bytes of an or_map of g_counters or pn_counters, also through maps of maps. The layouts differ in what stands
 // under a dot:
 //
-//   6e15778     context, store               the whole counter
-//   ec43dc4     context, store               the counts of a share
+//   0.1.0       context, store               the whole counter
+//   0.1.1       context, store               the counts of a share
 //   version 2   80 00 02, context, store     the counts of a share; whether it carries a counter; that counter
 //
 // Both old layouts begin with a varint, and 80 00 is no varint. So no old bytes begin like new ones, and the old
@@ -38,7 +38,7 @@ void decode_carried(reader& r, count_share<Counter>& share) {
         share.carry(*std::move(counter));
 }
 
-/// Reads what 6e15778 or ec43dc4 wrote under a dot of `updater`.
+/// Reads what 0.1.0 or 0.1.1 wrote under a dot of `updater`.
 template <shareable Counter>
 count_share<Counter> decode_old_share(reader& r, const typename Counter::replica_type& updater) {
     using search = coterie::detail::layout_search;

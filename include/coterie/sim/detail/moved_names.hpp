@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// Names that 6e15778 declared in sim, and that a program of that release gets with the world alone.
+// Names that 0.1.0 declared in sim, and that a program of that release gets with the world alone.
 
 #include <coterie/core/callback.hpp>
 #include <coterie/trace/node_id.hpp>

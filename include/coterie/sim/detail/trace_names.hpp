@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// The texts and diagrams of traces under the names that 6e15778 gave them in sim. Only deprecated headers include this.
+// The texts and diagrams of traces under the names that 0.1.0 gave them in sim. Only deprecated headers include this.
 
 #include <coterie/sim/detail/moved_names.hpp>  // IWYU pragma: export
 #include <coterie/trace/diagram_layout.hpp>

@@ -31,7 +31,7 @@ public:
 
     [[nodiscard]] const sqlite_file& file() const noexcept { return file_; }
     [[nodiscard]] const std::optional<sqlite_error>& error() const noexcept { return error_; }
-    /// Returns whether the pages of the file have checksums. Those of b52dca7c have none.
+    /// Returns whether the pages of the file have checksums. Those of 0.2.0 have none.
     [[nodiscard]] bool is_stamped() const noexcept { return file_.version() >= stamped_version; }
 
     [[nodiscard]] std::optional<std::string> get(std::string_view key) { return find(get_, key); }

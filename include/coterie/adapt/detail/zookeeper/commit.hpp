@@ -140,7 +140,7 @@ inline void zookeeper_commit::find_folders() {
     }
 }
 
-/// A folder that was given data may be a container, for example with a key of ec43dc4. A child that does not stay would
+/// A folder that was given data may be a container, for example with a key of 0.1.1. A child that does not stay would
 /// make the server remove it, so it gets a keeper first.
 inline void zookeeper_commit::find_folders_of(const std::string& path, bool stays) {
     for (std::string folder = zookeeper_folder(path); folder != "/";

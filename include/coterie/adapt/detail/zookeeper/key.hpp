@@ -48,7 +48,7 @@ struct zookeeper_node {
 
 /// Returns the node that holds a key, or null. Either argument may be null.
 ///
-/// The escaped node comes first, because ec43dc4 could store both "/x" and "x". When it is erased, it still hides a
+/// The escaped node comes first, because 0.1.1 could store both "/x" and "x". When it is erased, it still hides a
 /// natural node that has not changed since.
 [[nodiscard]] inline const zookeeper_node* holder_of(const zookeeper_node* escaped,
                                                      const zookeeper_node* natural) noexcept {

@@ -3,11 +3,11 @@
 
 // The names that other programs give their nodes, beside the escaped names of adapt/zookeeper_path.hpp.
 //
-// A key has up to two paths. Release ec43dc4 stores "a b" in /a%20b and "/x" in /%/x: these are the escaped paths.
+// A key has up to two paths. Release 0.1.1 stores "a b" in /a%20b and "/x" in /%/x: these are the escaped paths.
 // zkCli stores the same keys in "/a b" and /x: these are the natural paths. Most keys have only one path.
 //
 // Curator and kazoo order the places of a lock by ZooKeeper's sequence number, as this library does. No name fits both
-// their rules and that of ec43dc4. So a place can have twins: nodes with their names, made by the same transaction.
+// their rules and that of 0.1.1. So a place can have twins: nodes with their names, made by the same transaction.
 
 #include <algorithm>
 #include <array>

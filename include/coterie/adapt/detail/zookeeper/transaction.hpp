@@ -88,8 +88,8 @@ private:
 
 // --- details ---------------------------------------------------------------------------------------
 
-/// A new key gets its escaped node, which ec43dc4 finds too. It gets its natural node in a folder that only other
-/// programs use, unless it has a lease or a condition: those must exclude clients of ec43dc4 that come later.
+/// A new key gets its escaped node, which 0.1.1 finds too. It gets its natural node in a folder that only other
+/// programs use, unless it has a lease or a condition: those must exclude clients of 0.1.1 that come later.
 inline zookeeper_node& zookeeper_plan::node_for(zookeeper_key& k, bool is_exclusive) const {
     if (!k.natural) return k.escaped;
     if (k.holder() == &*k.natural) return *k.natural;

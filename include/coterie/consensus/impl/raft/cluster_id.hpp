@@ -5,7 +5,7 @@
 // header.
 //
 // Equal terms and indexes imply equal entries only within one cluster. So a leader draws an id, each node stores it,
-// and each message carries it. Nodes of ec43dc4 cannot read such messages, so a cluster has an id only once all of its
+// and each message carries it. Nodes of 0.1.1 cannot read such messages, so a cluster has an id only once all of its
 // members run a later version.
 
 #include <algorithm>

@@ -215,7 +215,7 @@ auto basic_raft<C, E, M>::transfer_to(const std::string& node, steady_time now, 
 }
 
 // Once it has all entries. From then on others may elect it at any time, even if this leader goes on, so there is no
-// lease until a later entry is committed. A node of ec43dc4 obeys whatever its log is, so then there is none in this term.
+// lease until a later entry is committed. A node of 0.1.1 obeys whatever its log is, so then there is none in this term.
 template <replicable C, class E, class M>
 bool basic_raft<C, E, M>::hand_over_to(std::size_t peer, output& out) {
     if (peers_[peer].name != successor_ || peers_[peer].match != last_index()) return false;

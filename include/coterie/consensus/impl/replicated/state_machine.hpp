@@ -89,7 +89,7 @@ void basic_replicated<S, M>::take(std::uint64_t index, const entry& e, output& o
     if (e.client != 0) return take_command(e, out);
     if (detail::check_word::is_in(e))
         return detail::replica_digest<basic_replicated>::take_entry(*this, index, e.sequence);
-    // An entry of ec43dc4 names no limit. A snapshot then keeps its result, whatever the options are at the next start.
+    // An entry of 0.1.1 names no limit. A snapshot then keeps its result, whatever the options are at the next start.
     const bool is_time = e.sequence % 2 == 0;
     const std::uint64_t limit = is_time ? e.sequence / 2 : e.acknowledged;
     has_used_options_ = has_used_options_ || limit == 0;
@@ -239,7 +239,7 @@ bool basic_replicated<S, M>::has_room_for(std::span<const typename S::command> c
 template <replicable_machine S, class M>
 void basic_replicated<S, M>::pass_time(steady_time now, output& out) {
     time_at_ = saturating_add(now, options_.session_timeout / 8);
-    // Until the cluster has an id, a member may run ec43dc4, which cannot read an entry that names the timeout.
+    // Until the cluster has an id, a member may run 0.1.1, which cannot read an entry that names the timeout.
     if (raft_.role() != raft_role::leader || sessions_.size() == 0 || raft_.cluster_id() == 0)
         return;
     const nanoseconds time = led_from_time_ + (now - led_from_);

@@ -3,7 +3,7 @@
 
 // The hashes of a key on which all nodes must agree. None may depend on std::hash, which differs between platforms.
 //
-// ec43dc4 placed keys by std::hash where `hash_of` has no other way, and stores hold them under those tokens. So the
+// 0.1.1 placed keys by std::hash where `hash_of` has no other way, and stores hold them under those tokens. So the
 // platform of that release still takes such a key by default. Any other refuses it, and cannot join with other tokens.
 
 #include <cstdint>

@@ -146,7 +146,7 @@ auto basic_leader_follower<M>::receive(const std::string& from, const message& m
     if (!is_leader_) return {};  // it was, a moment ago
     follower* const f = find(from);
     if (f == nullptr) return refuse(error::unknown_node);
-    // A response without a tag comes from ec43dc4, or is for a message that a host sent in version 1.
+    // A response without a tag comes from 0.1.1, or is for a message that a host sent in version 1.
     if (m.tag != 0 && (m.tag != tag_ || m.sequence <= f->ignored_until)) return {};
     f->heard_at = now;
     if (m.kind != shipping_kind::state_answer) f->is_foreign = false;

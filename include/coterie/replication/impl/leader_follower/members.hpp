@@ -82,13 +82,13 @@ void basic_leader_follower<M>::send_members(follower& f, output& out) {
     send_heartbeat(f, out);
 }
 
-// Each message after `members_at` has the members, and a follower stores them before it responds. A follower of b52dca7c
+// Each message after `members_at` has the members, and a follower stores them before it responds. A follower of 0.2.0
 // gets the same messages without them, and depends on `set_members`.
 template <class M>
 void basic_leader_follower<M>::confirm_members(follower& f, const message& m, output& out) {
     if (m.kind == shipping_kind::state_answer) return;
     if (m.tag == 0) {
-        // The follower runs ec43dc4, or the host has sent version 1 because it had not heard from the follower.
+        // The follower runs 0.1.1, or the host has sent version 1 because it had not heard from the follower.
         if (std::exchange(f.lacks_members, false)) f.may_lack_members = true;
     } else if (f.may_lack_members) {
         send_members(f, out);

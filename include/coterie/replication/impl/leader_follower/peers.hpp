@@ -121,7 +121,7 @@ void basic_leader_follower<M>::turn_away(const std::string& from, const message&
 // A host sends version 1, which has no tags, until it has heard from the peer. A leader of another cluster could
 // change this log with such a message. So the follower first sends a response that says nothing, and the next message
 // has a tag. If the host says that the leader has tags, the follower waits for one however many responses are lost.
-// A leader that runs ec43dc4 never sends one. It is accepted after a second, which covers drivers that tell no version.
+// A leader that runs 0.1.1 never sends one. It is accepted after a second, which covers drivers that tell no version.
 template <class M>
 bool basic_leader_follower<M>::asks_for_tag(const std::string& from, const message& m,
                                             steady_time now, output& out) {
