@@ -16,14 +16,17 @@ FUNCTION_LINK = re.compile(r"\[`(\w+)`\]\(([^)]+)\)")
 
 
 def defines(source: str, function: str) -> bool:
-    """Whether a file defines a member function outside its class. A call is indented, and does not count."""
-    return re.search(rf"^\w.*::{function}\(", source, re.MULTILINE) is not None
+    """Whether a file has the body of a function, in a class or outside. A call has no result type before it."""
+    result_type = r"^ {0,4}(?!return |else )[\w\[][^\n=(]*?"
+    name = re.escape(function)
+    pattern = rf"(?:{result_type}[ &*](?:\w+::)*|^\w.*::){name}\([^;{{]*\{{"
+    return re.search(pattern, source, re.MULTILINE) is not None
 
 
 def problems(page: pathlib.Path) -> collections.abc.Iterator[str]:
     rules = RULE.findall("".join(SECTION.findall(page.read_text())))
     if not rules:
-        yield "the tables of Raft's rules are missing"
+        yield "the tables of rules are missing"
     for rule, columns in rules:
         links = FUNCTION_LINK.findall(columns)
         if not links:

@@ -42,8 +42,25 @@ class RaftRules(unittest.TestCase):
         self.assertEqual(problems(PAGE), ["log.hpp does not define cut", "log.hpp does not define take",
                                           "none.hpp does not define take", 'the rule "Vote." links to no function'])
 
+    def test_a_definition_in_a_class_or_of_a_free_function_counts(self):
+        source = """class counter {
+    [[nodiscard]] int value() const noexcept { return sum(); }
+    void merge(const counter& other);
+};
+constexpr int next_time(int time,
+                        int remote) {
+    const int last = larger(time, {remote});
+    if (is_late(last)) {
+        note(last, {});
+    }
+    return after(last, {});
+}
+"""
+        names = "value", "sum", "merge", "next_time", "larger", "is_late", "note", "after"
+        self.assertEqual([name for name in names if raft_rules.defines(source, name)], ["value", "next_time"])
+
     def test_a_page_without_the_tables_fails(self):
-        self.assertEqual(problems(PAGE.replace("Raft's rules", "Rules")), ["the tables of Raft's rules are missing"])
+        self.assertEqual(problems(PAGE.replace("Raft's rules", "Rules")), ["the tables of rules are missing"])
 
 
 if __name__ == "__main__":
