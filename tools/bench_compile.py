@@ -18,7 +18,6 @@ import tempfile
 
 from bench_table import print_head
 from headers import INCLUDE, ROOT
-from snippets import FENCE
 
 RELEASE = "2a987345"
 QUICKSTART = ("quorum", "retry", "clocks", "ids", "crdt", "simulation", "lock", "raft")
@@ -74,12 +73,10 @@ def measure_quickstart(compile_only: Command, rounds: int) -> None:
     compare({"the compiled library, once": [*today, SWITCH, LIBRARY]}, rounds)
 
 
-def measure_first_program(compiler: str, rounds: int) -> None:
-    blocks = FENCE.finditer((ROOT / "README.md").read_text())
-    pathlib.Path("cart.cpp").write_text(next(block[2] for block in blocks if block[1].strip() == "cpp"))
+def measure_cart(compiler: str, rounds: int) -> None:
     build = [compiler, "-std=c++20", f"-I{INCLUDE}"]
-    print("\nTime of the README's command, and its ratio to the same program on std::set")
-    compare({"the README's first program": [*build, "cart.cpp"]}, 3 * rounds,
+    print("\nTime to build a program with an OR-Set, and its ratio to the same program on std::set")
+    compare({"a shopping cart": [*build, str(ROOT / "benchmarks/compile/cart.cpp")]}, 3 * rounds,
             baseline=[*build, str(ROOT / "benchmarks/compile/plain_cart.cpp")])
 
 
@@ -115,7 +112,7 @@ def main() -> None:
         os.chdir(folder)
         measure_quickstart([compiler, *flags], arguments.rounds)
         measure_single_header([compiler, *flags], arguments.rounds)
-        measure_first_program(compiler, arguments.rounds)
+        measure_cart(compiler, arguments.rounds)
         measure_throughput(compiler, arguments.rounds)
 
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSL-1.0
 
-// The README's first program on std::set. It is the baseline of that program's compile time.
+// The program of cart.cpp on std::set. It is the baseline of that program's compile time.
 
 #include <iostream>
 #include <set>

@@ -117,6 +117,8 @@ class SingleHeader(unittest.TestCase):
             text = re.sub(r"#include <coterie/.+>", SINGLE, program)
             if "sim::test" in program:
                 text = f"#define COTERIE_WITH_SIM_TEST\n{text}"
+            if "consensus::" in program:
+                text = f"#define COTERIE_WITH_CONSENSUS\n#define COTERIE_WITH_SIM\n{text}"
             self.compiler("readme.cpp", text, f"-I{self.path / 'single'}", "-fsyntax-only")
 
     def test_adapters_can_be_left_out(self):
