@@ -147,9 +147,13 @@ TEST_CASE("a clock that nothing disciplines says so, at once or when it is asked
     workbench b;
     b.error.set({clock_status::not_synchronised, 16s, 500us});
     CHECK(b.clock.now() == within(some_day, 16s, clock_status::not_synchronised));
+    const auto undisciplined = b.clock.now();
     b.error.set(ten_ms);
     b.advance(100ms);
     CHECK(b.clock.now() == within(some_day + 100ms, 10ms));
+    b.advance(1h);
+    // The two intervals are an hour apart, so only the status keeps them from being ordered.
+    CHECK((undisciplined <=> b.clock.now()) == std::partial_ordering::unordered);
     b.error.set({});
     b.advance(100ms);
     const auto unknown = b.clock.now();

@@ -117,6 +117,25 @@ TEST_CASE("a leader that has lost its disk neither overwrites nor continues the 
     CHECK(c["c"].log() == c["b"].log());
 }
 
+TEST_CASE("running followers reject a stale node that is promoted without a failover") {
+    auto c = three_with({"x"});
+    c.isolate("c");
+    write(c, "a", {"y"});
+    REQUIRE(c.acknowledged("a") == 3);
+    c.heal();
+    REQUIRE(c.lead("c", 2).has_value());
+    write(c, "c", {"z"});
+    CHECK(c.acknowledged("c") < 3);
+    for (const char* name : {"a", "b"}) {
+        CHECK(c.state(name) == strings{"x", "y"});
+        CHECK(c.events(name, kind::other_cluster).size() == 1);
+    }
+
+    REQUIRE(c.fail_over(3, {"a", "b"}) != "c");
+    c.run(seconds(3));
+    CHECK(c.state("c") == strings{"x", "y"});
+}
+
 // The loss is the documented limit: a restarted follower does not know which of its entries were committed.
 TEST_CASE(
     "a stale node that is promoted without a failover overwrites the last entries of crashed "
@@ -172,7 +191,7 @@ TEST_CASE("followers that accept the loss report what they discard for an empty 
 }
 
 // This is the documented limit. Only the `cluster` number tells such leaders from the follower's own.
-TEST_CASE("a follower accepts a copy of its leader, and a foreign leader of ec43dc4") {
+TEST_CASE("a follower accepts a copy of its leader, and a foreign leader without tags") {
     const bool is_copy = GENERATE(false, true);
     CAPTURE(is_copy);
     auto c = three_with({"x"});

@@ -93,6 +93,20 @@ TEST_CASE("a later write loses where clocks disagree and the last writer wins", 
     CHECK(write_at_two_nodes(true) == "new");
 }
 
+TEST_CASE("the later of two writes that are over 500 ms apart wins, whatever one clock says",
+          "[lost_updates]") {
+    const auto skew = GENERATE(100ms, 400ms, 500ms, 600ms, 5'000ms, 3'600'000ms);
+    const bool is_first_ahead = GENERATE(true, false);
+    CAPTURE(skew.count(), is_first_ahead);
+    store s(five);
+    const names others = others_than(s.replicas("k"));
+    s.shift_clock(others[is_first_ahead ? 0 : 1], is_first_ahead ? skew : -skew);
+    REQUIRE(s.write(others[0], "k", "old", {.w = 3}).result == outcome::ok);
+    s.run(501ms);
+    REQUIRE(s.write(others[1], "k", "new", {.w = 3}).result == outcome::ok);
+    CHECK(text_of(s.read(others[1], "k", {.r = 3})) == "new");
+}
+
 TEST_CASE("siblings keep both writes where clocks disagree", "[lost_updates]") {
     map_cluster<siblings<std::string>> s(five);
     const names others = others_than(s.replicas("k"));

@@ -91,8 +91,7 @@ TEST_CASE("the records and messages of a replicator have these bytes, for ever")
     }
 }
 
-TEST_CASE(
-    "a replicator has the counts and the quota of 0.3.0, and speaks version 1 to such a peer") {
+TEST_CASE("a replicator keeps the counts and the quota of an older peer") {
     driven_shop a("a");
     load_golden_shop("replicator_golden.txt", a.replica);
     const causality::replica_id earlier{a.replica.own_id().id, 7};
