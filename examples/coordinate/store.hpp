@@ -51,8 +51,8 @@ struct store_address {
     std::string marks;  ///< empty: the library's default
     std::string locks;
     bool has_natural_names = false;
-    bool is_for_watch =
-        false;  ///< The command prints changes, so it warns of a server that can lose them.
+    /// The command prints changes, so it warns of a server that can lose them.
+    bool is_for_watch = false;
 
     /// "--etcd 127.0.0.1:2379"
     [[nodiscard]] std::string text() const;

@@ -55,7 +55,10 @@ constexpr std::size_t length_of_first(const nrw& c) {
     c.diagnose().begin()->append_to(l);
     return l.value;
 }
-static_assert(length_of_first(claimed_strong) == 131);
+constexpr std::string_view missed_write =
+    "A read can miss a write, because R + W = 5 does not exceed N = 5. For example, a read from "
+    "{0, 1} and a write to {2, 3, 4} share no replica. Use R = 3 or W = 4.";
+static_assert(length_of_first(claimed_strong) == missed_write.size());
 
 /// All sets of `size` of the nodes below n.
 std::vector<node_set> sets_of(unsigned n, unsigned size) {
@@ -175,9 +178,7 @@ TEST_CASE("every fault has a counterexample that is one, and repairs that are th
 
 TEST_CASE("wrong claim: N=5, R=2, W=3 is strong") {
     const auto text = text_of(claimed_strong, finding_kind::reads_miss_writes);
-    CHECK(text ==
-          "A read can miss a write, because R + W = 5 does not exceed N = 5. For example, a read "
-          "from {0, 1} and a write to {2, 3, 4} share no replica. Use R = 3 or W = 4.");
+    CHECK(text == missed_write);
     CHECK_FALSE(finds(claimed_strong, finding_kind::writes_miss_writes));
     CHECK_FALSE(nrw{5, 3, 3}.diagnose().has_fault());
     CHECK_FALSE(nrw{5, 2, 4}.diagnose().has_fault());

@@ -77,9 +77,8 @@ constexpr examples::help_text remove_help{
     .summary = "Removes a member from a Raft cluster.",
     .details =
         "Stop the node only afterwards, since a stopped member still counts towards the quorum. "
-        "The "
-        "removal is refused unless a majority of the remaining voters responds and has free disk "
-        "space.\n"
+        "The removal is refused unless a majority of the remaining voters responds and has free "
+        "disk space.\n"
         "The example uses the cluster from the example of kv --help.",
     .example = "kv members remove c"};
 
