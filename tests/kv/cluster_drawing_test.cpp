@@ -50,9 +50,9 @@ TEST_CASE("the drawing of a raft cluster shows who leads, and how far each log i
                                        silent("c")};
     CHECK(kv::draw(nodes) ==
           "engine raft, term 3: a leads\n"
-          "2 of 3 voters respond, 2 are needed\n"
+          "2 of 3 voters respond; a majority is 2\n"
           "\n"
-          "node  state    clients         role      last 500 of the log   behind  keys\n"
+          "node  state    clients         role      last 500 log entries  behind  keys\n"
           "a     alive    127.0.0.1:6379  leader    ####################       0     7\n"
           "b     alive    127.0.0.1:6379  follower  ####################       0     7\n"
           "c     silent   127.0.0.1:6381  no vote   ####................     400\n"
@@ -87,7 +87,7 @@ TEST_CASE("the drawing of a raft cluster says that nobody leads") {
                                        silent("b")});
     CHECK(
         text.starts_with("engine raft, term 3: no leader, so commands fail\n"
-                         "1 of 2 voters respond, 2 are needed\n"));
+                         "1 of 2 voters respond; a majority is 2\n"));
 }
 
 TEST_CASE("the drawing of a raft cluster says which nodes its first start needs") {
@@ -96,12 +96,12 @@ TEST_CASE("the drawing of a raft cluster says which nodes its first start needs"
             name, {{"engine", "raft"}, {"role", "follower"}, {"voters", "a b c"}, {"last", last}});
     };
     const std::string headline = "engine raft, term 0: no leader, so commands fail\n";
-    const std::string start = headline + "2 of 3 voters respond, 2 are needed\n";
+    const std::string start = headline + "2 of 3 voters respond; a majority is 2\n";
     CHECK(kv::draw({voter("a", "0"), voter("b", "0")})
               .starts_with(start + "a new cluster begins when all its nodes run; start c too\n\n"));
     CHECK(kv::draw({voter("a", "0"), voter("b", "5")})
               .starts_with(headline +
-                           "1 of 3 voters respond, 2 are needed\n"
+                           "1 of 3 voters respond; a majority is 2\n"
                            "an empty disk has no vote: a; start c too\n"
                            "if the other voters are lost for good, see kv members force --help\n"));
     CHECK(kv::draw({voter("a", "5"), voter("b", "5")}).starts_with(start + "\n"));
@@ -123,9 +123,9 @@ TEST_CASE("the drawing of a raft cluster counts only votes that count, and names
                node("b", {{"role", "leader"}, {"reverted_logs", "c"}, {"lag.d", "10"}}),
                node("c", {}), node("d", {{"full_disks", "d"}})}) ==
           "engine raft, term 2: b leads\n"
-          "2 of 3 voters respond, 2 are needed\n"
+          "2 of 3 voters respond; a majority is 2\n"
           "\n"
-          "node  state  clients         role      last 20 of the log    behind  keys\n"
+          "node  state  clients         role      last 20 log entries   behind  keys\n"
           "a     alive  127.0.0.1:6379  foreign\n"
           "b     alive  127.0.0.1:6379  leader    ####################       0\n"
           "c     alive  127.0.0.1:6379  follower  ####################       0\n"

@@ -193,6 +193,11 @@ class BackupTest(unittest.TestCase):
         wait_until(lambda: self.field("c", "role") != b"leader", "the old cluster had no leader")
         for line in "it waits for c\n", "c belongs to another cluster: keep that folder":
             wait_until(lambda: line in self.kv(1, "status", at="b"), f"kv status said {line}")
+        with subprocess.Popen([PROGRAM, "members", "remove", "c", "--at", f"127.0.0.1:{self.clients['b']}"],
+                              env=nodes.ENVIRONMENT, stdout=subprocess.PIPE, text=True) as removal:
+            said = removal.stdout.readline()
+            removal.kill()
+        self.assertIn("needs all its nodes; start c, or see kv members force", said)
 
         # Now it counts on another disk of c.
         self.kill("c")

@@ -120,7 +120,7 @@ class Operators(OperatorTest):
             status, said = await run("members", "add", "c", "--at", others["b"].clients)
             self.assertEqual(status, 0, said)
             self.assertIn("c is a member; the voters are a b c\n", said)
-            await self.shows(at, "a leads", "3 of 3 voters respond, 2 are needed")
+            await self.shows(at, "a leads", "3 of 3 voters respond; a majority is 2")
             await self.until(lambda: self.ask(others["c"], "EXISTS", "colour"), ["^:1"])
 
         with self.subTest("a node that is stopped answers what it has begun, and begins nothing else"):
@@ -154,13 +154,13 @@ class Operators(OperatorTest):
         with self.subTest("the leader is removed"):
             status, said = await run("members", "remove", "b", *at)
             self.assertEqual(status, 0, said)
-            self.assertTrue(said.endswith("b is no member and may be stopped; the voters are a c\n"), said)
+            self.assertTrue(said.endswith("b is no longer a member, so you can stop it; the voters are a c\n"), said)
             self.assertEqual(await others["b"].stop(), (0, ""))
             await self.shows(at, "^coordination: [ac] leads")
 
         with self.subTest("a member that is stopped does not hold up the others"):
             others["c"].send_signal(signal.SIGSTOP)
-            await self.shows(at, r"\bc +\w+ .* voter", "1 of 2 voters respond, 2 are needed",
+            await self.shows(at, r"\bc +\w+ .* voter", "1 of 2 voters respond; a majority is 2",
                                                           "c does not respond: .*timed out")
             others["c"].send_signal(signal.SIGCONT)
             await self.until(lambda: self.ask(a, "SET", "colour", "blue"), ["OK"])

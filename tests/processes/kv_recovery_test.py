@@ -202,6 +202,20 @@ class LostDisks(kv_operate_test.OperatorTest):
         self.assertEqual(await self.ask(site.running["a"], "EXISTS", "lock"), ":1")
         self.assertEqual(await site.config("get", "colour"), "red")
 
+    async def test_a_first_voter_with_an_empty_disk_is_not_reported_as_added(self):
+        site = Site(self, "site", "raft", "abc")
+        await site.start("abc")
+        await site.answers("a", "SET lock held", "OK")
+        await site.is_ready("abc")
+        await site.lose("c")
+        await site.start("c")
+        await site.shows("c has come back with an empty disk")
+        said = await site.members("add", "c", status=1)
+        self.assertEqual(said.count("kv members remove c, then add c"), 1, said)
+        await site.members("remove", "c")
+        await site.members("add", "c")
+        self.assertEqual(await self.ask(site.running["c"], "EXISTS", "lock"), ":1")
+
     async def test_the_founder_does_not_found_again(self):
         await self.replace_the_founder(await self.grow_and_lose_the_founder())
 

@@ -224,7 +224,7 @@ std::string draw_raft(std::vector<node_view> nodes) {
         text += fmt::format("a restored cluster begins when all its nodes run; it waits for {}\n",
                             join_names(awaited));
     else if (!voters.empty())
-        text += fmt::format("{} of {} voters respond, {} are needed\n",
+        text += fmt::format("{} of {} voters respond; a majority is {}\n",
                             view.count_answering(view.counted()), view.counted().size(),
                             view.counted().size() / 2 + 1);
     if (leader == nullptr) text += describe_empty_disks(nodes, voters);
@@ -240,7 +240,7 @@ std::string draw_raft(std::vector<node_view> nodes) {
     std::uint64_t shown =
         bar_width;  // the last entries of the log, as many as somebody lacks and some more
     for (const node_view& node : nodes) shown = std::max(shown, lag_of(node.name) * 5 / 4);
-    table lines({"node", "state", "clients", "role", fmt::format("last {} of the log", shown),
+    table lines({"node", "state", "clients", "role", fmt::format("last {} log entries", shown),
                  ">behind", ">keys"});
     for (const node_view& node : nodes) {
         const bool is_silent = !node.silence.empty();

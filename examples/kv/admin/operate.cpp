@@ -185,13 +185,15 @@ std::string outcome_of(member_order order, const std::string& name, const raft_v
     switch (order) {
         case member_order::add:
             // A node that has applied the entry which lets it vote has applied all earlier ones.
+            // A first voter with an empty disk still counts itself, but has no vote.
             if (has_followed && node != nullptr && counts_at(leader, name) &&
-                counts_at(*node, name) && !view.is_foreign(name))
+                counts_at(*node, name) && view.has_vote(name))
                 return name + " is a member; the voters are " + voters;
             break;
         case member_order::remove:
             if (has_followed && !view.is_member(name))
-                return name + " is no member and may be stopped; the voters are " + voters;
+                return name + " is no longer a member, so you can stop it; the voters are " +
+                       voters;
             break;
         case member_order::transfer:
             if (leader.name == name) return name + " leads";
@@ -251,6 +253,13 @@ std::string describe_progress(const node_view& node, const raft_view& view) {
                        leader.number("applied"));
 }
 
+std::string explain_no_leader(const raft_view& view) {
+    const name_list awaited = view.awaited_after_restore();
+    if (awaited.empty()) return "no node leads; a majority of the members must run";
+    return fmt::format("a restored cluster needs all its nodes; start {}, or see kv members force",
+                       join_names(awaited));
+}
+
 int change_members(const cluster_address& cluster, member_order order, const std::string& name) {
     const auto began = steady_clock::now();
     bool is_asked = false, is_done = false;
@@ -264,8 +273,7 @@ int change_members(const cluster_address& cluster, member_order order, const std
         }
         const node_view* const leader = view->leader();
         if (leader == nullptr) {
-            waits.wait_for(is_asked ? "the members elect a leader"
-                                    : "no node leads; a majority of the members must run");
+            waits.wait_for(is_asked ? "the members elect a leader" : explain_no_leader(*view));
             continue;
         }
         const node_view* const node = view->find(name);
@@ -338,10 +346,12 @@ int change_members(const cluster_address& cluster, member_order order, const std
             is_done = true;
         else if (removes && said.error().starts_with("ERR this change"))
             waits.wait_for("the cluster has not heard from its newest member yet");
-        else if (said.error().starts_with("ERR") && !(is_early && order == member_order::add))
-            return fail(obstacle.empty() || removes ? said.error().substr(4) : obstacle);
-        else
+        else if (!said.error().starts_with("ERR"))
             waits.wait_for(said.error());
+        else if (is_early && order == member_order::add)
+            std::this_thread::sleep_for(200ms);
+        else
+            return fail(obstacle.empty() || removes ? said.error().substr(4) : obstacle);
     }
     return waits.give_up();
 }
