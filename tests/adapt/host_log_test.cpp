@@ -259,7 +259,7 @@ TEST_CASE("the log has each lasting wait once, and no wait of a healthy start") 
 }
 
 TEST_CASE("the log warns of outdated first voters, until the list is updated") {
-    const std::string warning = "warning sum: first_voters differs from the cluster's voters";
+    const std::string warning = "warning sum: first_voters differs from the voters ";
     lines listed{"c", "a", "b", "a"};
     logged run;
     for (const char* name : {"a", "b", "c"}) {
@@ -280,7 +280,9 @@ TEST_CASE("the log warns of outdated first voters, until the list is updated") {
     run.sum("a").change_member(consensus::change_kind::remove, "c", seconds(10),
                                [](const auto& result) { REQUIRE(result.has_value()); });
     run.world.run_for(seconds(60));
-    CHECK(run.count("a", warning) == 1);
+    // One of the two follows, and its timer never expires.
+    CHECK(run.count("a", warning + "(a b)") == 1);
+    CHECK(run.count("b", warning + "(a b)") == 1);
     CHECK(warnings_after_restart() == 1);
 
     // The node replays the first configuration, which differs from this list for a moment.

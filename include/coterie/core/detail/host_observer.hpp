@@ -55,7 +55,7 @@ public:
     virtual void warned(const std::string& what) = 0;
     virtual void met(const std::string& peer) = 0;
     virtual void stream_changed(const std::string& peer, stream_state state) = 0;
-    /// The timers of the protocols have run.
+    /// The timers of the protocols have run, or a protocol has received a message.
     virtual void woke() = 0;
 };
 

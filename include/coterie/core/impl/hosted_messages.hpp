@@ -139,6 +139,8 @@ COTERIE_DETAIL_DECL bool host::receive(const std::string& from, channel via,
         return false;
     } else {
         p->receive(from, via, r);
+        // Messages can put off every timer of a healthy follower, so the log needs this occasion too.
+        if (has_log()) observer_->woke();
     }
     return true;
 }

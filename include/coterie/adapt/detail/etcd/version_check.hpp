@@ -58,7 +58,7 @@ public:
         if (!etcd_skips_changes(version)) return true;
         std::string& warning = warnings_.emplace_back(server + " runs etcd ");
         append_printable(warning, version);
-        warning += ", whose watches can miss changes; upgrade to 3.4.36, 3.5.18 or later";
+        warning += ", whose watches can miss changes; upgrade to 3.5.18 or later, or to 3.4.36";
         return true;
     }
 

@@ -154,8 +154,12 @@ COTERIE_DETAIL_DECL std::string detail::raft_state::outdated_option() const {
     const std::vector<std::string> listed = first_voters();
     // An empty list bootstraps no cluster, so it is always safe.
     if (listed.empty() || listed == members_.voters) return {};
-    return "first_voters differs from the cluster's voters; update it for the next start, or the "
-           "listed nodes can bootstrap a second cluster on empty disks";
+    const char* separator = "";
+    std::string text = "first_voters differs from the voters (";
+    for (const std::string& voter : members_.voters) text += std::exchange(separator, " ") + voter;
+    return text +
+           "); update it for the next start, or the listed nodes can bootstrap a second cluster on "
+           "empty disks";
 }
 
 COTERIE_DETAIL_DECL raft_status detail::raft_state::status(std::uint64_t first,
