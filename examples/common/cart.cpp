@@ -166,7 +166,7 @@ std::string differences(const amounts& meant, const amounts& found) {
     std::string text;
     const auto note = [&text](std::int64_t count, std::string_view item, std::string_view what) {
         text +=
-            fmt::format("{}{} {} {}", text.empty() ? "" : ", ", count, for_terminal(item), what);
+            fmt::format("{}{}: {} {}", text.empty() ? "" : "; ", for_terminal(item), count, what);
     };
     std::set<std::string> items;
     for (const auto* cart : {&meant, &found}) {

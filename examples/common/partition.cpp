@@ -261,15 +261,15 @@ private:
     }
 
     void tell_write(node_id at, const std::string& value, const outcome& o) {
-        const std::string who =
-            fmt::format("{} adds item {} and writes {} to the register", names_[at], value, value);
+        const std::string who = fmt::format("{} adds item {}, and its write of {} to the register",
+                                            names_[at], value, value);
         if (o.done) {
             acknowledged_ = value;
             ++acknowledged_writes_;
-            return tell(fmt::format("{}: acknowledged", who));
+            return tell(fmt::format("{} is acknowledged", who));
         }
-        tell(fmt::format("{}: {}, as {} of {} nodes respond", who,
-                         o.may_have_stored ? "outcome unknown" : "rejected", o.answers,
+        tell(fmt::format("{} {}: {} of {} nodes respond", who,
+                         o.may_have_stored ? "has an unknown outcome" : "is rejected", o.answers,
                          options_.nodes));
     }
 
@@ -290,7 +290,7 @@ private:
                                 [&](const kept& k) { return k.items.contains(item); });
         });
         report_ += fmt::format(
-            "\nOR-Set: {} items were added, on any side of a partition; {}, and {} were lost.\n"
+            "\nOR-Set: {} items were added; {}, and {} were lost.\n"
             "Register: the last acknowledged write is {}, and a quorum read returns {}.\n",
             added_.size(), same ? "all replicas are equal" : "the replicas differ", lost,
             acknowledged_.empty() ? "nothing" : acknowledged_, read);

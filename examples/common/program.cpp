@@ -79,7 +79,7 @@ private:
     [[nodiscard]] std::string missing() const {
         for (const CLI::Option* option : options_)
             if (option->get_required() && option->count() == 0)
-                return fmt::format("expected {}: {}{}", option->get_name(),
+                return fmt::format("missing {}: {}{}", option->get_name(),
                                    option->get_description(), see_help());
         if (const auto extra = given_.front()->remaining(true); !extra.empty())
             return unexpected(extra);

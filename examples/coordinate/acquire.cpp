@@ -141,7 +141,7 @@ wanted wanted_lock(const std::string& name, const std::string& value, const conn
                 },
             .announce =
                 [name](const wanted::keys& queue) {
-                    note(fmt::format("{}: {} has it; waits for it", name, first_in(queue)));
+                    note(fmt::format("{}: held by {}; waiting", name, first_in(queue)));
                 },
             .take =
                 [name, value, &client, &run](std::chrono::nanoseconds wait) {

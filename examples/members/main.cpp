@@ -39,12 +39,15 @@ CLI::Validator bytes_up_to(std::size_t most) {
 
 int run(int argc, char** argv) {
     CLI::App app{"", "members"};
-    examples::set_help_text(app,
-                            {.summary = "Shows cluster membership with the SWIM gossip protocol "
-                                        "and a phi accrual failure detector.",
-                             .details = "Without --name it simulates five nodes and their "
-                                        "failures. With --name it runs one real node until Ctrl-C.",
-                             .example = "members --seed 7"});
+    examples::set_help_text(
+        app, {.summary = "Shows cluster membership with the SWIM gossip protocol "
+                         "and a phi accrual failure detector.",
+              .details = "Without --name it simulates five nodes and their "
+                         "failures. With --name it runs one real node until Ctrl-C.\n"
+                         "Each line is an event that one node sees. A member is unanswered after a "
+                         "failed probe, and silent when its heartbeats are overdue: the higher "
+                         "phi, the less likely is a late one.",
+              .example = "members --seed 7"});
     examples::process_options options;
     std::uint64_t seed = 1;
     double interval = 1;

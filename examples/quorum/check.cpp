@@ -66,7 +66,7 @@ const char* explain(read_guarantee guarantee) {
     switch (guarantee) {
         case read_guarantee::eventual: return "a read can miss an acknowledged write";
         case read_guarantee::regular:
-            return "a read sees every acknowledged write, often called strong";
+            return "a read sees every acknowledged write (strong consistency)";
         default: return "reads and writes are linearizable";
     }
 }

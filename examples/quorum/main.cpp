@@ -228,7 +228,7 @@ int run(int argc, char** argv) {
         app,
         {.summary = "Checks and sizes read and write quorums for replicated data.",
          .details = "It covers Dynamo-style N, R and W, and general quorum systems such as grids.\n"
-                    "The exit status is 2 for invalid input.",
+                    "The exit status is 1 if quorum check finds a fault, and 2 for invalid input.",
          .example = "quorum check -n 5 -r 3 -w 3"});
     app.require_subcommand(1);
     int status = 0;

@@ -108,7 +108,7 @@ int show_pacelc(const pacelc_request& q) {
     fmt::print("{}\n", coterie::to_string(*report));
     fmt::print(
         "In a partition (P), a store favours availability (A) or consistency (C). Else (E), it\n"
-        "favours latency (L) or consistency (C). A dash means that it gets neither.\n");
+        "favours latency (L) or consistency (C). In P- or E-, it gets neither.\n");
     return 0;
 }
 

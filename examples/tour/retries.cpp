@@ -62,7 +62,7 @@ std::string load_chart(const examples::overload_options& outage,
         const auto& recovery = run.outcome.recovered_after;
         chart +=
             fmt::format(row, run.name, sparkline(requests_per_second(outage, run.outcome), peak),
-                        recovery ? fmt::format("{} s", recovery->count()) : "none");
+                        recovery ? fmt::format("{} s", recovery->count()) : "never");
     }
     const std::string before(static_cast<std::size_t>(drawn_before_outage.count()), ' ');
     const std::string during(static_cast<std::size_t>(outage.stands_still.count()), '^');

@@ -39,7 +39,7 @@ class EveryStore:
 
     def test_one_after_another(self):
         a = self.work("a", "lock", "turns").says("works")
-        b = self.work("b", "lock", "turns").says(f":{a.pid} has it; waits")
+        b = self.work("b", "lock", "turns").says(f":{a.pid}; waiting")
         for tool in ("lock", "elect"):
             for wait in ("--try", "--wait=0s", "--wait=1ms", "--wait=100ms"):
                 self.assert_ends(self.work("c", tool, "turns", wait).ended(), 75, f":{a.pid} has it")
