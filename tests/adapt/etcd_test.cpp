@@ -347,7 +347,7 @@ TEST_CASE("Tokens repeat after a restore of etcd, unless its revision is raised"
     test::etcd_servers etcd(1);
     const auto next_token = [&etcd] {
         adapt::coordinator c(std::make_unique<adapt::etcd_link>(), {.servers = etcd.addresses()});
-        return c.lock("door").value().token();
+        return c.lock("door").value().token().value;
     };
     next_token();
     etcd.etcdctl({"snapshot", "save", etcd.file("snapshot")});
