@@ -124,6 +124,7 @@ inline void handler_thread::drop_backlog(watch_handler& of) {
     if (of.waiting_ == 0) return;
     for (const delivery& d : queue_)
         if (d.to.get() == &of && d.what.is_restored) of.has_missed_restore_ = true;
+    // NOLINTNEXTLINE(misc-include-cleaner): <deque> has erase_if
     std::erase_if(queue_, [&of](const delivery& d) { return d.to.get() == &of; });
     of.waiting_ = 0;
     of.backlog_bytes_ = 0;

@@ -18,7 +18,6 @@
 #include <coterie/crdt/bounded_counter.hpp>
 #include <coterie/crdt/detail/causal_value.hpp>
 #include <coterie/crdt/detail/count_shares.hpp>
-#include <coterie/crdt/detail/dot_store.hpp>
 #include <coterie/crdt/detail/struct_lattice.hpp>
 #include <coterie/crdt/or_map.hpp>
 
