@@ -68,7 +68,7 @@ class Access(StoreTest):
         root, app = ("--user", "root:other"), ("--user", "app:word", "--marks", "app/clients/")
         holder = self.start(*root, "elect", "app/job").says("leads in term")
         watch = self.start(*app, "config", "watch", "app/limits/").says("old")
-        waiter = self.start(*app, "lock", "app/job", "--", "echo", "ran").says("waits")
+        waiter = self.start(*app, "lock", "app/job", "--", "echo", "ran").says("; waiting")
         list_queue = (*root, "get", "--prefix", "--keys-only", "app/job/")
         until(lambda: len(etcd.control(*list_queue).split()) == 2, waiter.printed)
 

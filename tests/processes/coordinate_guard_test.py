@@ -71,7 +71,7 @@ class Signals(StoreTest):
 
     def test_a_candidate_without_its_guard_gives_up(self):
         leader = self.hold("election", tool="elect")
-        waiter = self.start("elect", "election", "--", "echo", "works").says("waits")
+        waiter = self.start("elect", "election", "--", "echo", "works").says("; waiting")
         for candidate in (waiter, leader):
             os.kill(child_of(candidate.pid), signal.SIGKILL)
         for candidate in (leader, waiter):

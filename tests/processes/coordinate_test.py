@@ -126,7 +126,7 @@ class OnEtcd(EveryStore, StoreTest):
         for words, keys in ((("lock", "door"), 2), (("worker-id", "--of", "door", "--count", "1"), 3)):
             self.setUp()
             a = self.work("a", *words, "--grace", "500ms").says("works")
-            b = self.work("b", *words, "--grace", "500ms").says("waits")
+            b = self.work("b", *words, "--grace", "500ms").says("; waiting")
             until(lambda: len(self.store.control("get", "--prefix", "--keys-only", "door/").split()) == keys, b.printed)
             self.store.control("del", "--prefix", "door/")
             self.assert_ends(a.ended(), 76, "was removed")
@@ -135,9 +135,9 @@ class OnEtcd(EveryStore, StoreTest):
 
     def test_server_stops(self):
         a = self.work("a", "lock", "outage", *SHORT_LEASE).says("works")
-        b = self.work("b", "elect", "outage", *SHORT_LEASE).says("waits")
+        b = self.work("b", "elect", "outage", *SHORT_LEASE).says("; waiting")
         until(lambda: len(self.store.control("get", "--prefix", "--keys-only", "outage/").split()) == 2, b.printed)
-        impatient = self.work("c", "lock", "outage", "--wait", "3s").says("waits")
+        impatient = self.work("c", "lock", "outage", "--wait", "3s").says("; waiting")
         with self.store.paused():
             late = [self.work("d", *words) for words in (("lock", "x", "--try"), ("elect", "x"), ("worker-id",))]
             self.assert_ends(a.ended(), 76)

@@ -258,7 +258,7 @@ class Delays(QuorumTest):
 class Options(QuorumTest):
     def test_incomplete_or_contradictory(self):
         lines = {
-            "check -n 3 -r 2 -w 2 --pr 2": "--pr: expected --sloppy",
+            "check -n 3 -r 2 -w 2 --pr 2": "--pr: requires --sloppy",
             "check -n 3 -r 2 -w 2 --sloppy --pw 3": "--pw 3: expected 0 to 2",
             "pacelc -r 3 -w 3 --read ONE --write ONE": "cannot be combined with",
             "pacelc -w 3 --read ONE --write ONE": "cannot be combined with",
@@ -268,7 +268,7 @@ class Options(QuorumTest):
         }
         for option in ("--column 1", "--unit us", "--counts 2", "--separator tab", "--decimal comma",
                        "--numeric-header no"):
-            lines[f"staleness {option}"] = "expected --delays"
+            lines[f"staleness {option}"] = "requires --delays"
         for command in ("optimize a+b+c", "search a,b,c"):
             for option, unit in (("--latency", "ms"), ("--capacity", "")):
                 lines[f"{command} {option} a=1{unit},b=2{unit}"] = "missing: c"
