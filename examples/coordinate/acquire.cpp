@@ -92,7 +92,7 @@ private:
         if (error != store_errc::no_lease) return after_error(error);
         has_queued_ = true;
         if (is_last_try()) return fail(client_.explain(error));
-        note(what_.name + ": the place in the queue was lost; waits again");
+        note(what_.name + ": the place in the queue was lost; waiting again");
         // Whoever removed this place may have removed the holder's too, and its command needs time to stop.
         run_.pause(times_.lease.stop_time);
         return std::nullopt;

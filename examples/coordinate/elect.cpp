@@ -93,7 +93,7 @@ int campaign(const election_request& asked, const common_arguments& common,
     const std::string name = asked.value.empty() ? own_name() : asked.value;
     const auto tell = [&](const std::string& line) { command ? note(line) : say(line); };
     wanted office = wanted_lock(asked.name, name, *client, run);
-    office.announce = [&](const wanted::keys& queue) { tell(first_in(queue) + " leads; waits"); };
+    office.announce = [&](const wanted::keys& queue) { tell(first_in(queue) + " leads; waiting"); };
     while (!run.stopped().stop_requested()) {
         const auto held = acquire(office, times, *client, run);
         if (!held.has_value()) return held.error();

@@ -76,7 +76,7 @@ std::expected<coterie::adapt::holding, int> acquire_id(const worker_request& ask
             },
         .announce =
             [&](const wanted::keys&) {
-                note(fmt::format("{}: {}; waits for one", asked.folder, all_taken));
+                note(fmt::format("{}: {}; waiting for one", asked.folder, all_taken));
             },
         .take =
             [&](std::chrono::nanoseconds wait) {

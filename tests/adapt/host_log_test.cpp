@@ -297,17 +297,21 @@ TEST_CASE("the log warns of is_new_cluster at each start but the first") {
     using store = replication::logged_store<int, value, sim::disk>;
     replication::clustered_map_options options{.map = {.copies = {.is_new_cluster = true}}};
     logged run;
-    run.add("a", [&options](host& node) {
-        const auto ring = placement::hash_ring::make({{.name = "a"}}, {.copies = 1}).value();
+    const auto run_node = [&options](host& node) {
+        const auto ring =
+            placement::hash_ring::make({{.name = "a"}, {.name = "b"}, {.name = "c"}}).value();
         const auto cluster =
             replication::clustered_map<int, value>::add(node, "map", ring, options);
         sim::disk& disk = dynamic_cast<sim::host&>(node).machine().disk();
         auto& map = cluster.value().map();
         map.on_event(replication::store_driver(map, store::open(disk, "store").value()));
-    });
+    };
+    for (const char* name : {"a", "b", "c"}) run.add(name, run_node);
     const auto warnings_after_a_minute = [&] {
         run.world.run_for(seconds(60));
-        return run.count("a", "warning map: is_new_cluster is still set");
+        return std::ranges::count_if(run.logs["a"], [](const std::string& line) {
+            return line.starts_with("warning map") && line.contains("is_new_cluster is still set");
+        });
     };
     CHECK(warnings_after_a_minute() == 0);
     run.world.restart(0);

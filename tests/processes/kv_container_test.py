@@ -93,7 +93,7 @@ class Containers(TrialTest):
 
         node = network.start("kv", "--name", "a", "--engine", "raft", "--store", network.folder / "a",
                              "--nodes", "a=" + network.at("late.test"), "--clients", "127.0.0.1:0")
-        node.says("unknown host; waits")
+        node.says("unknown host; waiting")
         network.publish("late.test", network.new_ip())
         hang_up_until(lambda: "keys: a is the leader" in log_of(node))
         node.popen.terminate()

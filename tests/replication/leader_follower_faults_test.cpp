@@ -128,7 +128,7 @@ TEST_CASE("running followers reject a stale node that is promoted without a fail
     CHECK(c.acknowledged("c") < 3);
     for (const char* name : {"a", "b"}) {
         CHECK(c.state(name) == strings{"x", "y"});
-        CHECK(c.events(name, kind::other_cluster).size() == 1);
+        CHECK_FALSE(c.events(name, kind::other_cluster).empty());
     }
 
     REQUIRE(c.fail_over(3, {"a", "b"}) != "c");

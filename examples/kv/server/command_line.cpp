@@ -68,7 +68,7 @@ std::optional<std::string> look_up(const std::string& address) {
     const auto deadline = std::chrono::steady_clock::now() + wait_for_own_name;
     std::vector<std::string> found = examples::resolve(address);
     if (found.empty())
-        examples::report_error("kv", fmt::format("{}: unknown host; waits up to {} s for DNS",
+        examples::report_error("kv", fmt::format("{}: unknown host; waiting up to {} s for DNS",
                                                  address, wait_for_own_name.count()));
     while (found.empty()) {
         if (std::chrono::steady_clock::now() >= deadline) return std::nullopt;
