@@ -2,6 +2,7 @@
 // The life cycle of a simulated host, also with a bad disk.
 #include <chrono>
 #include <string>
+#include <tuple>
 
 #include <coterie/core/clock.hpp>
 #include <coterie/core/host.hpp>
@@ -83,7 +84,7 @@ TEST_CASE("a failed simulated disk completes the calls and reports, before the n
 
 TEST_CASE("a node that starts on a failing disk tries again") {
     test::world_cluster nodes;
-    nodes.start("a", [](host& node) { node.add("courier", courier()).value(); });
+    nodes.start("a", [](host& node) { std::ignore = node.add("courier", courier()).value(); });
     nodes.world().crash(0);
     nodes.disk("a").wipe();
     nodes.disk("a").set_profile({.failure = 1});

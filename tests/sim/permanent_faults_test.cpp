@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <set>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -110,7 +111,7 @@ auto call_the_roll(bool names_its_waits) {
             roll_call protocol;
             protocol.silent = {run.names.begin(), run.names.end()};
             protocol.names_its_waits = names_its_waits;
-            node.add("roll", std::move(protocol)).value();
+            std::ignore = node.add("roll", std::move(protocol)).value();
         });
         run.play();
     };
