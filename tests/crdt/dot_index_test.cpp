@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <functional>
 #include <stdexcept>
+#include <tuple>
 
 #include <coterie/core/expected.hpp>
 #include <coterie/crdt/detail/apply_change.hpp>
@@ -84,7 +85,7 @@ TEST_CASE("a map of counters has no stale index after an interrupted update") {
     using map = crdt::or_map<int, crdt::pn_counter<fragile_name>, fragile_name>;
     const fragile_name me;
     check_interrupted_writes<map>([&](map& counts, int key) {
-        counts.update(me, key, [&](auto& count) { return count.increment(me); }).value();
+        std::ignore = counts.update(me, key, [&](auto& count) { return count.increment(me); }).value();
     });
 }
 
@@ -93,7 +94,7 @@ TEST_CASE("a map of sets has no stale index after an interrupted transaction") {
     const fragile_name me;
     check_interrupted_writes<map>([&](map& sets, int key) {
         crdt::detail::transaction<map> work(sets);
-        sets.update(me, key, [&](auto& set) { return set.add(me, 1); }).value();
+        std::ignore = sets.update(me, key, [&](auto& set) { return set.add(me, 1); }).value();
         work.keep();
     });
 }
@@ -101,7 +102,7 @@ TEST_CASE("a map of sets has no stale index after an interrupted transaction") {
 TEST_CASE("an rw_set has no stale index after an interrupted addition") {
     using set = crdt::rw_set<int, fragile_name>;
     const fragile_name me;
-    check_interrupted_writes<set>([&](set& marks, int key) { marks.add(me, key).value(); });
+    check_interrupted_writes<set>([&](set& marks, int key) { std::ignore = marks.add(me, key).value(); });
 }
 
 }  // namespace dot_index_test
