@@ -9,6 +9,7 @@
 
 using namespace coterie;
 
+// NOLINTNEXTLINE(bugprone-exception-escape): a failed call should end this program
 int main() {
     // Each replica has its own id, and a new incarnation whenever it loses its state.
     const causality::replica_id phone_id{.id = 1, .incarnation = 1};

@@ -85,7 +85,8 @@ TEST_CASE("a map of counters has no stale index after an interrupted update") {
     using map = crdt::or_map<int, crdt::pn_counter<fragile_name>, fragile_name>;
     const fragile_name me;
     check_interrupted_writes<map>([&](map& counts, int key) {
-        std::ignore = counts.update(me, key, [&](auto& count) { return count.increment(me); }).value();
+        std::ignore =
+            counts.update(me, key, [&](auto& count) { return count.increment(me); }).value();
     });
 }
 
@@ -102,7 +103,8 @@ TEST_CASE("a map of sets has no stale index after an interrupted transaction") {
 TEST_CASE("an rw_set has no stale index after an interrupted addition") {
     using set = crdt::rw_set<int, fragile_name>;
     const fragile_name me;
-    check_interrupted_writes<set>([&](set& marks, int key) { std::ignore = marks.add(me, key).value(); });
+    check_interrupted_writes<set>(
+        [&](set& marks, int key) { std::ignore = marks.add(me, key).value(); });
 }
 
 }  // namespace dot_index_test
