@@ -55,7 +55,7 @@ if(CMAKE_CROSSCOMPILING)
     list(TRANSFORM rooms REPLACE "\\.hpp$" "")
     list(TRANSFORM rooms TOUPPER)
     list(TRANSFORM rooms PREPEND -DCOTERIE_WITH_)
-    list(FILTER current EXCLUDE REGEX "/(adapt/|sim/(explore|test|trial|detail/run_watch|detail/test_)|sim\\.hpp)")
+    list(FILTER current EXCLUDE REGEX "/(adapt/|sim/(explore|test|trial|detail/(fault_mix|run_watch|test_))|sim\\.hpp)")
     coterie_compile_headers(wasm_headers "${current}" ${flags} ${bare})
     add_custom_target(
         single_header ALL
