@@ -4118,6 +4118,9 @@ using last_resort = std::type_identity_t<converted_reference<T>>;
 // <coterie/causality/version_vector.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
+template <replica_name Replica>
+class vector_clock;
+
 template <replica_name Replica = replica_id>
 class version_vector {
     struct cursor;
@@ -75129,6 +75132,9 @@ struct coordinator_status {
     }
 };
 
+template <class Key, replicated_value Value, class Mistakes>
+class replicated_map;
+
 template <class Key, replicated_value Value, class Mistakes = no_mistakes>
 class basic_coordinator {
 public:
@@ -79358,6 +79364,9 @@ struct scanned_page {
     std::uint64_t last = 0;
     std::size_t bytes = 0;
 };
+
+template <class Key, replicated_value Value, class Mistakes>
+class replicated_map;
 
 template <class Key, replicated_value Value, class Mistakes = no_mistakes>
 class basic_replica {
@@ -84846,6 +84855,9 @@ struct replicated_map_status {
         copies.append_to(out);
     }
 };
+
+template <class Key, replicated_value Value>
+class clustered_map;
 
 template <class Key, replicated_value Value, class Mistakes = no_mistakes>
 class replicated_map {

@@ -132,6 +132,7 @@ sample_platforms() { test_on_qemu armhf arm-linux-gnueabihf "every_header runs" 
 test_as_cxx20() {
     local folder=build/floor-$1
     local run=(ctest --test-dir "$folder" --no-tests=error --output-on-failure -j 2)
+    "$1" -std=c++20 -fsyntax-only -I include tests/consumers/late_includes.cpp || return
     cmake --preset floor -B "$folder" "-DCMAKE_CXX_COMPILER=$1" || return
     cmake --build "$folder" --target "${@:3}" platforms_slow_tests same_results_plain || return
     "${run[@]}" --label-regex '^quick$' --tests-regex "$2" || return

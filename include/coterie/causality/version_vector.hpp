@@ -36,6 +36,10 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
+// clang 16 needs a declaration of a constrained template before a class names it as a friend.
+template <replica_name Replica>
+class vector_clock;
+
 /// The number of events of each replica that somebody has seen.
 ///
 /// A regular type, partially ordered. To sort it, or to use it as a key of a std::set or std::map, pass `total_less`.

@@ -200,6 +200,10 @@ struct coordinator_status {
     }
 };
 
+// clang 16 needs a declaration of a constrained template before a class names it as a friend.
+template <class Key, replicated_value Value, class Mistakes>
+class replicated_map;
+
 /// Carries out the reads and writes of clients. Use it by its name `coordinator`.
 ///
 /// It is a protocol (core/protocol.hpp), and sends to replicas (replication/replica.hpp), also to that of its own node.

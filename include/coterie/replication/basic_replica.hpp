@@ -196,6 +196,10 @@ struct scanned_page {
     std::size_t bytes = 0;   ///< that were read from the store
 };
 
+// clang 16 needs a declaration of a constrained template before a class names it as a friend.
+template <class Key, replicated_value Value, class Mistakes>
+class replicated_map;
+
 /// Holds the copies of keys on one node. Use it by its name `replica`.
 ///
 /// It is a protocol (core/protocol.hpp). `Mistakes` is deprecated and has no effect. Thread safety: none.

@@ -69,6 +69,10 @@ struct replicated_map_status {
     }
 };
 
+// clang 16 needs a declaration of a constrained template before a class names it as a friend.
+template <class Key, replicated_value Value>
+class clustered_map;
+
 /// A map that a cluster holds together, each key on a few nodes.
 ///
 /// It is a protocol (core/protocol.hpp). `Mistakes` is deprecated and has no effect. Thread safety: none.
