@@ -6,16 +6,17 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
-#include <string>
 #include <vector>
 
 #include <coterie/core/clock.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/core/peer_wait.hpp>
 #include <coterie/core/random.hpp>
-#include <coterie/core/versioned_codec.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/replication/leader_follower.hpp>
+#include <coterie/replication/leader_follower_event.hpp>
+#include <coterie/replication/leader_follower_message.hpp>
+#include <coterie/replication/leader_follower_options.hpp>
 #include <coterie/sim/host.hpp>
 #include <coterie/sim/world.hpp>
 #include <coterie/trace/node_id.hpp>
