@@ -15,6 +15,7 @@
 #include <coterie/consensus/raft_options.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/expected.hpp>
+#include <coterie/core/peer_wait.hpp>
 #include <coterie/core/versioned_codec.hpp>
 #include <coterie/core/wire.hpp>
 
@@ -25,6 +26,7 @@
 namespace {
 
 using coterie::steady_time;
+using coterie::wait_cause;
 using coterie::consensus::change_kind;
 using coterie::consensus::raft_errc;
 using coterie::consensus::raft_event;
@@ -34,6 +36,7 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 using cluster = coterie::test::raft_cluster<coterie::consensus::raft<std::int64_t>>;
 using commands = std::vector<std::int64_t>;
+using wait_list = std::vector<coterie::peer_wait>;
 
 void commit(cluster& c, const std::string& leader, const commands& all) {
     for (const std::int64_t command : all) REQUIRE(c.propose(leader, command).has_value());
@@ -393,9 +396,30 @@ TEST_CASE("a follower that knows of its loss elects nobody who lacks the lost en
     c.start("c");
     c.run(seconds(20));
     CHECK(c.leader().empty());
+    CHECK(c["b"].waits(c.now()) == wait_list{{.peer = "a", .cause = wait_cause::quorum},
+                                             {.peer = "b", .cause = wait_cause::lost_entries}});
     c.start("a");
     c.run(seconds(20));
     CHECK(c.state("c") == commands{1, 2});
+    CHECK(c["b"].waits(c.now()).empty());
+}
+
+// A backup that is restored twice can meet such a heartbeat, because the first restored cluster may have had no id yet.
+TEST_CASE("a late heartbeat of an earlier cluster is named if it prevents the first election") {
+    cluster c({"a", "b", "c"});
+    c.deliver(
+        coterie::test::letter_to("a", "b", {.kind = raft_kind::heartbeat, .term = 1, .commit = 5}));
+    c.run(seconds(20));
+    REQUIRE(c.leader().empty());
+    CHECK(c["b"].waits(c.now()) == wait_list{{.peer = "b", .cause = wait_cause::lost_entries}});
+
+    REQUIRE(c.call("b", [](auto& node, steady_time now, auto& out) {
+                 return node.force_members({"b"}, now, out);
+             }).has_value());
+    c.run(seconds(5));
+    commit(c, "b", {1});
+    CHECK(c.state("b") == commands{1});
+    CHECK(c["b"].waits(c.now()).empty());
 }
 
 TEST_CASE("a node that has outlived a restored majority says so, and follows it no further") {

@@ -44,6 +44,9 @@ enum class wait_cause : std::uint8_t {
     replica,
     /// A node may have spent quota that this node has claimed. If it is gone, call `reclaim_quota`.
     quota_witness,
+    /// The named node, which is this one, has lost entries that it had acknowledged, and votes only for a node that has them.
+    /// Start such a node. If there is none, recover from the disaster.
+    lost_entries,
 };
 
 /// Returns the name of the enumerator.
@@ -61,6 +64,7 @@ enum class wait_cause : std::uint8_t {
         case wait_cause::leader: return "leader";
         case wait_cause::replica: return "replica";
         case wait_cause::quota_witness: return "quota_witness";
+        case wait_cause::lost_entries: return "lost_entries";
     }
     return "unknown";
 }
@@ -96,6 +100,8 @@ namespace detail {
         case leader: return "leads, but does not respond; repair that, or choose another leader";
         case replica: return "may have writes that this node lacks; start it, or call accept_loss";
         case quota_witness: return "may have spent quota; start it, or call reclaim_quota";
+        case lost_entries:
+            return "has lost committed entries; start a node that has them, or force the members";
     }
     return "is awaited";
 }

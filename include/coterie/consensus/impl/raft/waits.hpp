@@ -106,6 +106,9 @@ std::vector<peer_wait> basic_raft<C, E, M>::waits(steady_time now) const {
             all.push_back(
                 {.peer = p.name, .cause = is_founding ? wait_cause::founder : wait_cause::quorum});
     }
+    // All voters may run and still elect nobody, because this node refuses each candidate that lacks its lost entries.
+    if (leader_.empty() && last_index() < lost_until_)
+        all.push_back({.peer = identity_.name, .cause = wait_cause::lost_entries});
     if (is_leading || leader_.empty()) return all;
 
     // Heartbeats return the clock of this node's responses, so an old value shows that the leader does not hear it.
