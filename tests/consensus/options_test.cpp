@@ -14,6 +14,7 @@
 #include <coterie/core/wire.hpp>
 
 #include "consensus/raft_cluster.hpp"
+#include "core/child.hpp"
 #include "support/catch.hpp"
 #include "support/option_rows.hpp"
 
@@ -162,4 +163,14 @@ TEST_CASE("options of a replicated state machine") {
     SET_ALONE(bad, session_timeout) = seconds(0);
     SET_ALONE(bad, session_timeout) = nanoseconds(7);
     test::check_aborts(bad, [](const replicated_options& o) { (void)node({.name = "a"}, o); });
+}
+
+TEST_CASE("invalid first members are refused with their fault") {
+    const auto refusal_of = [](const std::vector<std::string>& voters, const std::string& rule) {
+        return test::broken_precondition([&] { const test::raft_cluster<> c(voters, {}, rule); });
+    };
+    const std::string fields = "first_voters, election_rule or commit_rule: ";
+    CHECK(refusal_of({"a", "b", "c"}, "a") == fields + "two quorums do not intersect");
+    CHECK(refusal_of({"a", "b", "c"}, "a +") == fields + "invalid quorum rule");
+    CHECK(refusal_of({"a", ""}, "") == fields + "invalid member name");
 }

@@ -230,6 +230,21 @@ auto basic_raft<C, E, M>::force_members(std::vector<std::string> voters, steady_
 
 #if COTERIE_DETAIL_DEFINITIONS
 
+namespace detail {
+
+/// Names the fault of a `raft_identity` in the way of an options struct.
+class bad_first_members {
+public:
+    explicit bad_first_members(configuration_errc fault)
+        : text_(std::string("first_voters, election_rule or commit_rule: ") + describe(fault)) {}
+    [[nodiscard]] const char* find_bad() const noexcept { return text_.c_str(); }
+
+private:
+    std::string text_;
+};
+
+}  // namespace detail
+
 COTERIE_DETAIL_DECL void detail::raft_state::use_members(const configuration& members,
                                                          std::uint64_t last, steady_time now) {
     update_members(peers_, members, std::max<std::uint64_t>(last, 1), now);
@@ -246,7 +261,11 @@ COTERIE_DETAIL_DECL void detail::raft_state::use_members(const configuration& me
         return members.is_voter(name) && detail::disk_number(members, name) == 0;
     });
     auto quorums = quorum_config::of(members, names);
-    COTERIE_ASSERT(quorums.has_value());
+    // All other configurations are validated before they reach the log.
+    if (!quorums.has_value()) {
+        const bad_first_members identity(quorums.error());
+        COTERIE_DETAIL_REQUIRE_VALID(identity);
+    }
     quorums_ = *std::move(quorums);
     // Their numbers are others now.
     proving_ = {};
