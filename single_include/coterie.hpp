@@ -9234,6 +9234,8 @@ enum class wait_cause : std::uint8_t {
     replica,
 
     quota_witness,
+
+    lost_entries,
 };
 
 [[nodiscard]] constexpr const char* describe(wait_cause cause) noexcept {
@@ -9250,6 +9252,7 @@ enum class wait_cause : std::uint8_t {
         case wait_cause::leader: return "leader";
         case wait_cause::replica: return "replica";
         case wait_cause::quota_witness: return "quota_witness";
+        case wait_cause::lost_entries: return "lost_entries";
     }
     return "unknown";
 }
@@ -9281,6 +9284,8 @@ namespace detail {
         case leader: return "leads, but does not respond; repair that, or choose another leader";
         case replica: return "may have writes that this node lacks; start it, or call accept_loss";
         case quota_witness: return "may have spent quota; start it, or call reclaim_quota";
+        case lost_entries:
+            return "has lost committed entries; start a node that has them, or force the members";
     }
     return "is awaited";
 }
@@ -58649,6 +58654,20 @@ auto basic_raft<C, E, M>::force_members(std::vector<std::string> voters, steady_
 
 #if COTERIE_DETAIL_DEFINITIONS
 
+namespace detail {
+
+class bad_first_members {
+public:
+    explicit bad_first_members(configuration_errc fault)
+        : text_(std::string("first_voters, election_rule or commit_rule: ") + describe(fault)) {}
+    [[nodiscard]] const char* find_bad() const noexcept { return text_.c_str(); }
+
+private:
+    std::string text_;
+};
+
+}
+
 COTERIE_DETAIL_DECL void detail::raft_state::use_members(const configuration& members,
                                                          std::uint64_t last, steady_time now) {
     update_members(peers_, members, std::max<std::uint64_t>(last, 1), now);
@@ -58665,7 +58684,11 @@ COTERIE_DETAIL_DECL void detail::raft_state::use_members(const configuration& me
         return members.is_voter(name) && detail::disk_number(members, name) == 0;
     });
     auto quorums = quorum_config::of(members, names);
-    COTERIE_ASSERT(quorums.has_value());
+
+    if (!quorums.has_value()) {
+        const bad_first_members identity(quorums.error());
+        COTERIE_DETAIL_REQUIRE_VALID(identity);
+    }
     quorums_ = *std::move(quorums);
 
     proving_ = {};
@@ -60570,6 +60593,9 @@ std::vector<peer_wait> basic_raft<C, E, M>::waits(steady_time now) const {
             all.push_back(
                 {.peer = p.name, .cause = is_founding ? wait_cause::founder : wait_cause::quorum});
     }
+
+    if (leader_.empty() && last_index() < lost_until_)
+        all.push_back({.peer = identity_.name, .cause = wait_cause::lost_entries});
     if (is_leading || leader_.empty()) return all;
 
     const bool expects_echo = last_index() > 0 && !is_hibernating_ && started_at_ < since;
@@ -74984,7 +75010,8 @@ enum class store_message_errc : std::uint8_t {
         case store_message_errc::not_expected: return "unexpected message type";
         case store_message_errc::outdated_store:
             return "this node was away for longer than the grace period, and its store could "
-                   "revive deleted keys: start it with an empty store";
+                   "revive deleted keys: start it with an empty store, but only if the other nodes "
+                   "are healthy";
         case store_message_errc::other_cluster:
             return "the store of this node belongs to another cluster: start it with its own store "
                    "or an empty one, or set is_restored";

@@ -357,6 +357,36 @@ TEST_CASE("the only node keeps its store after a start with a clock that is far 
     }
 }
 
+TEST_CASE("a cluster whose clocks were all far behind gets its refused stores back",
+          "[store_label]") {
+    labelled_map s;
+    s.erase_key();
+    s.run(2 * short_grace);
+    const auto set_clocks = [&s](hours error) {
+        for (const char* name : {"a", "b", "c"}) s.shift_clock(name, error);
+    };
+    const auto restart_with_clocks = [&](hours error) {
+        s.power_off(seconds(1));
+        set_clocks(error);
+        for (const char* name : {"a", "b", "c"}) s.start(name);
+        s.run(seconds(15));
+    };
+    restart_with_clocks(-hours(24));
+    // To each node, the correction looks like an absence of one day.
+    restart_with_clocks(hours(0));
+    for (const char* name : {"a", "b", "c"}) {
+        CHECK(s.refuses_store(name));
+        CHECK(s.complaint(name).ends_with("only if the other nodes are healthy"));
+    }
+
+    restart_with_clocks(-hours(24));
+    set_clocks(hours(0));
+    s.run(seconds(15));
+    s.check_that_all_serve();
+    restart_with_clocks(hours(0));
+    s.check_that_all_serve();
+}
+
 TEST_CASE("a longer grace lets an outdated store in, with its deleted keys", "[store_label]") {
     labelled_map s;
     s.crash("c");

@@ -103,7 +103,8 @@ enum class store_message_errc : std::uint8_t {
     /// for a node of another version.
     not_expected,
     /// The node was away for longer than `grace`, and its store may have keys that the cluster has deleted. To do: start
-    /// the node with an empty store.
+    /// the node with an empty store if the other nodes are healthy. If they refuse their stores too, all clocks have been
+    /// wrong: empty no store, and see "Refused stores" in docs/replication-operations.md.
     outdated_store,
     /// The store of the node belongs to another cluster. To do: start the node with its own store or an empty one. Set
     /// `is_restored` to take the keys into this cluster.
@@ -119,7 +120,8 @@ enum class store_message_errc : std::uint8_t {
         case store_message_errc::not_expected: return "unexpected message type";
         case store_message_errc::outdated_store:
             return "this node was away for longer than the grace period, and its store could "
-                   "revive deleted keys: start it with an empty store";
+                   "revive deleted keys: start it with an empty store, but only if the other nodes "
+                   "are healthy";
         case store_message_errc::other_cluster:
             return "the store of this node belongs to another cluster: start it with its own store "
                    "or an empty one, or set is_restored";
