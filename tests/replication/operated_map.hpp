@@ -73,8 +73,13 @@ public:
         };
         steps.wait_until_ready = [this](sim::node& n, const sim::step_done& done) {
             host* const node = run_.world.program<sim::host>(n.id());
-            if (node != nullptr && nodes_.contains(n.name()))
-                wait_until_healthy(*node, std::chrono::seconds(5), done);
+            if (node == nullptr || !nodes_.contains(n.name())) return;
+            // The next action may destroy another disk. A restart with `is_restored` would then wait for that disk.
+            const auto end_restore = [this, &n, done](const auto& result) {
+                if (result) restored_.erase(n.name());
+                done(result);
+            };
+            wait_until_healthy(*node, std::chrono::seconds(5), end_restore);
         };
         steps.stop = [this](sim::node& n, bool is_leaving, callback<void(bool)> done) {
             stop(run_.program<sim::host>(n.id()), is_leaving, std::move(done));
