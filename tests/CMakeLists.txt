@@ -143,6 +143,13 @@ if(NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize=")
     coterie_module_needs(consensus consensus_search)
 endif()
 
+# The longest sweeps start first, so that none of them runs alone at the end.
+foreach(sweep IN ITEMS adapt.sqlite_state_faults consensus.search kv.engine_dynamo replication.map_operators)
+    if(TEST ${sweep}.soak)
+        set_tests_properties(${sweep}.soak PROPERTIES COST 1000)
+    endif()
+endforeach()
+
 # Only a program of two units shows that an explicit instantiation has all that its users need.
 add_executable(extern_protocol consensus/extern_protocol/counter.cpp consensus/extern_protocol/extern_protocol_test.cpp)
 target_link_libraries(extern_protocol PRIVATE coterie_test_support coterie::compiled coterie_warnings)

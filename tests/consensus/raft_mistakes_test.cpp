@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSL-1.0
 
 // Mistakes that others have made with Raft, each a patch of consensus/mutants.txt. Each one
-// stands with the seed that finds it; seven more are found by consensus/*_scenarios_test.cpp. `consensus_mutant_tests "[.first]"` finds these
-// seeds again, and `consensus_mutant_tests "[.sweep]"` says how many of 10,000 find each mistake.
+// stands with the seed that finds it; seven more are found by consensus/*_scenarios_test.cpp.
+// `consensus_slow_mutant_tests "[.sweep]"` finds these seeds again.
 //
 // A cluster replicates a few texts through a storm, while its members change, and then through a calm. After each call of a
 // node the properties of Raft's proof are checked (scenarios/raft_proof.hpp), at the end what clients were told.
@@ -13,7 +13,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <cstdio>
 #include <expected>
 #include <map>
 #include <optional>
@@ -984,13 +983,4 @@ TEST_CASE("each mistake in raft is found by its seed, and by nothing but the mis
 
 TEST_CASE("each mistake in raft is found by a sweep of 10,000 seeds", "[.sweep]") {
     check_sweep(all_mistakes());
-}
-
-// In minutes: what is needed after a change of the protocol.
-TEST_CASE("the first seeds that find the mistakes in raft", "[.first]") {
-    for (const planted& p : all_mistakes()) {
-        const std::uint64_t first = first_caught(p.wrong, 10'000);
-        std::printf("%5llu %s\n", static_cast<unsigned long long>(first), p.what);
-        CHECK(first == p.seed);
-    }
 }

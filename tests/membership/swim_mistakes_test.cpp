@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 
 // Mistakes that others have made with SWIM, each a patch of membership/mutants.txt. Each one
-// stands with the seed that finds it. `membership_slow_mutant_tests "[.sweep]"` finds these seeds again, and says how many of 10,000 do it.
+// stands with the seed that finds it. `membership_slow_mutant_tests "[.sweep]"` finds these seeds again.
 //
 // A small cluster runs swim through a storm, and then through a calm with small troubles, each with a promise that must hold.
 // `operations` of the setup is how many troubles there are.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 
 // Classic mistakes with quorums, registers, leaders and disks: each planted in a program of scenarios/, with
-// the seed that kills it. `quorum_slow_tests "[.sweep]"` finds these seeds again, and says how many of 10,000 do it.
+// the seed that kills it. `quorum_slow_tests "[.sweep]"` finds these seeds again.
 
 #include <chrono>
 #include <cstdint>

@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: BSL-1.0
 
 // Mistakes that log shipping invites, each a patch of replication/mutants.txt. Each one
-// stands with the seed that finds it. `replication_slow_mutant_tests "[.first]"` finds these seeds again, and `replication_slow_mutant_tests "[.sweep]"`
-// says how many of 10,000 find each mistake.
+// stands with the seed that finds it. `replication_slow_mutant_tests "[.sweep]"` finds these seeds again.
 
 #include <cstdint>
-#include <cstdio>
 #include <string>
 #include <vector>
 
@@ -14,6 +12,7 @@
 #include "replication/shipping_storm.hpp"
 #include "support/catch.hpp"
 #include "support/mutants.hpp"
+#include "support/scenarios/planted.hpp"
 #include "support/scenarios/seeds.hpp"
 
 namespace coterie::test {
@@ -78,30 +77,10 @@ TEST_CASE("drawn actions of operators find the mistakes in founding and stopping
     CHECK_FALSE(loses_write());
 }
 
-// In a minute: what is needed after a change of the protocol.
-TEST_CASE("the first seeds that find the mistakes in log shipping", "[.first]") {
-    for (const planted_here& p : shipping_mistakes()) {
-        std::uint64_t seed = 1;
-        std::string found;
-        while (seed <= seeds_or(10'000) && (found = run_storm(seed, p.name)).empty()) ++seed;
-        std::printf("%5llu %-26s %s\n", static_cast<unsigned long long>(seed), p.name,
-                    found.c_str());
-        std::fflush(stdout);
-        CHECK(seed == p.seed);
-    }
-}
-
-TEST_CASE("how many seeds find each mistake in log shipping", "[.sweep]") {
-    const std::uint64_t count = seeds_or(10'000);
-    for (const planted_here& p : shipping_mistakes()) {
-        std::uint64_t found = 0;
-        for (std::uint64_t seed = 1; seed <= count; ++seed)
-            if (!run_storm(seed, p.name).empty()) ++found;
-        std::printf("%-26s %5llu of %llu\n", p.name, static_cast<unsigned long long>(found),
-                    static_cast<unsigned long long>(count));
-        std::fflush(stdout);
-        CHECK(found > 0);
-    }
+TEST_CASE("each mistake in log shipping is found by a sweep of 10,000 seeds", "[.sweep]") {
+    for (const planted_here& p : shipping_mistakes())
+        check_first_seed(p.name, p.seed,
+                         [&p](std::uint64_t seed) { return !run_storm(seed, p.name).empty(); });
 }
 
 }  // namespace coterie::test

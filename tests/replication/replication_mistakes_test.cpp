@@ -2,8 +2,7 @@
 
 // Mistakes that others have made in stores without a leader, each a patch of
 // replication/mutants.txt. Each one stands with the seed that finds it; four more are found by
-// replication/replicated_map_mistakes_test.cpp. `replication_slow_mutant_tests "[.first]"` finds these seeds again,
-// and `replication_slow_mutant_tests "[.sweep]"` says how many of 10,000 find each mistake.
+// replication/replicated_map_mistakes_test.cpp. `replication_slow_mutant_tests "[.sweep]"` finds these seeds again.
 //
 // A few nodes hold three copies of a few keys, through a storm and then through a calm. Clients go from node to node. What was
 // promised depends on the seed (`promise`), and is judged at each answer: values are lattices, so "sees a write" is <=.
@@ -17,9 +16,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <cstdio>
-#include <cstdlib>
-#include <cstring>
 #include <expected>
 #include <map>
 #include <memory>
@@ -838,15 +834,4 @@ TEST_CASE("each mistake in a replicated map is found by its seed, and by nothing
 
 TEST_CASE("each mistake in a replicated map is found by a sweep of 10,000 seeds", "[.sweep]") {
     check_sweep(all_mistakes());
-}
-
-// In minutes: what is needed after a change of the protocol. COTERIE_TEST_MISTAKE=atomic tries only those with that word.
-TEST_CASE("the first seeds that find the mistakes in a replicated map", "[.first]") {
-    const char* const word = std::getenv("COTERIE_TEST_MISTAKE");
-    for (const planted& p : all_mistakes()) {
-        if (word != nullptr && std::strstr(p.what, word) == nullptr) continue;
-        const std::uint64_t first = first_caught(p.wrong, 10'000);
-        std::printf("%5llu %s\n", static_cast<unsigned long long>(first), p.what);
-        CHECK(first == p.seed);
-    }
 }

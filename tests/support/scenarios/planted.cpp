@@ -4,6 +4,9 @@
 
 #include <cstdint>
 #include <cstdio>
+#include <cstdlib>
+#include <cstring>
+#include <functional>
 #include <vector>
 
 #include <coterie/sim/scenario_setup.hpp>
@@ -25,21 +28,34 @@ void check_caught(const std::vector<planted>& mistakes) {
     }
 }
 
-void check_sweep(const std::vector<planted>& mistakes) {
-    const std::uint64_t count = seeds_or(10'000);
-    for (const planted& p : mistakes) {
-        std::uint64_t first = 0;
-        std::uint64_t kills = 0;
-        for (std::uint64_t seed = 1; seed <= count; ++seed) {
-            if (!is_caught(p.wrong.run(p.wrong.setup(seed), nullptr))) continue;
-            if (++kills == 1) first = seed;
-        }
-        std::printf("%-45s first %5llu, %5llu of %llu\n", p.what,
-                    static_cast<unsigned long long>(first), static_cast<unsigned long long>(kills),
-                    static_cast<unsigned long long>(count));
-        std::fflush(stdout);
-        CHECK(first == p.seed);
+void check_first_seed(const char* what, std::uint64_t expected,
+                      const std::function<bool(std::uint64_t)>& catches) {
+    const char* const word = std::getenv("COTERIE_TEST_MISTAKE");
+    if (word != nullptr && std::strstr(what, word) == nullptr) return;
+
+    const std::uint64_t sample = seeds_or(100);
+    std::uint64_t first = 0;
+    std::uint64_t kills = 0;
+    for (std::uint64_t seed = 1; seed <= sample; ++seed) {
+        if (!catches(seed)) continue;
+        if (++kills == 1) first = seed;
     }
+    // No later seed can change the verdict, so the search ends at the first one.
+    for (std::uint64_t seed = sample + 1; first == 0 && seed <= 10'000; ++seed)
+        if (catches(seed)) first = seed;
+
+    std::printf("%-45s first %5llu, %5llu of %llu\n", what, static_cast<unsigned long long>(first),
+                static_cast<unsigned long long>(kills), static_cast<unsigned long long>(sample));
+    std::fflush(stdout);
+    CAPTURE(what);
+    CHECK(first == expected);
+}
+
+void check_sweep(const std::vector<planted>& mistakes) {
+    for (const planted& p : mistakes)
+        check_first_seed(p.what, p.seed, [&p](std::uint64_t seed) {
+            return is_caught(p.wrong.run(p.wrong.setup(seed), nullptr));
+        });
 }
 
 }  // namespace coterie::test

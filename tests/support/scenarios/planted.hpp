@@ -5,6 +5,7 @@
 // [.sweep] find it again.
 
 #include <cstdint>
+#include <functional>
 #include <vector>
 
 #include "support/scenarios/any_scenario.hpp"
@@ -23,8 +24,12 @@ struct planted {
 /// Each mistake is caught with its seed, and nothing is wrong with that seed without the mistake.
 void check_caught(const std::vector<planted>& mistakes);
 
-/// Each mistake is caught by its seed first, among 10,000 or as many as COTERIE_TEST_SEEDS says. Prints how many of
-/// them catch it.
+/// Checks that `expected` is the first of 10,000 seeds that catches a mistake. Also prints how many of the first 100 seeds
+/// catch it, or of as many as COTERIE_TEST_SEEDS says. Skips a mistake whose text lacks the word in COTERIE_TEST_MISTAKE.
+void check_first_seed(const char* what, std::uint64_t expected,
+                      const std::function<bool(std::uint64_t)>& catches);
+
+/// Calls `check_first_seed` for each mistake.
 void check_sweep(const std::vector<planted>& mistakes);
 
 }  // namespace coterie::test
