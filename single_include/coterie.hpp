@@ -9285,7 +9285,8 @@ namespace detail {
         case replica: return "may have writes that this node lacks; start it, or call accept_loss";
         case quota_witness: return "may have spent quota; start it, or call reclaim_quota";
         case lost_entries:
-            return "has lost committed entries; start a node that has them, or force the members";
+            return "has lost committed entries, which its restart would hide; start a node that "
+                   "has them, or recover from the disaster";
     }
     return "is awaited";
 }
@@ -77473,6 +77474,13 @@ inline expected<void, store_message_errc> label_keeper::verdict() const noexcept
 
 inline std::string label_keeper::why_not_usable(const ring_view& view, const std::string& self,
                                                 const held_ranges& ranges, steady_time now) const {
+
+    if (standing_ == store_standing::outdated) {
+        const std::uint64_t unix_time = (label_.repaired.word() >> 16) / 1000;
+        return std::string(describe(store_message_errc::outdated_store)) +
+               "; if all clocks were wrong, start the nodes at the Unix time " +
+               std::to_string(unix_time) + " instead, and correct the clocks while they run";
+    }
     if (const auto refusal = verdict(); !refusal.has_value()) return describe(refusal.error());
     if (standing_ == store_standing::unread) return "has not read its store yet";
     const std::string cause = "was down for longer than the grace period, and waits ";

@@ -3,6 +3,7 @@
 // A replica refuses a store of another cluster, and one that may have keys which the cluster has deleted and forgotten.
 
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -362,10 +363,10 @@ TEST_CASE("a cluster whose clocks were all far behind gets its refused stores ba
     labelled_map s;
     s.erase_key();
     s.run(2 * short_grace);
-    const auto set_clocks = [&s](hours error) {
+    const auto set_clocks = [&s](std::chrono::nanoseconds error) {
         for (const char* name : {"a", "b", "c"}) s.shift_clock(name, error);
     };
-    const auto restart_with_clocks = [&](hours error) {
+    const auto restart_with_clocks = [&](std::chrono::nanoseconds error) {
         s.power_off(seconds(1));
         set_clocks(error);
         for (const char* name : {"a", "b", "c"}) s.start(name);
@@ -374,12 +375,16 @@ TEST_CASE("a cluster whose clocks were all far behind gets its refused stores ba
     restart_with_clocks(-hours(24));
     // To each node, the correction looks like an absence of one day.
     restart_with_clocks(hours(0));
-    for (const char* name : {"a", "b", "c"}) {
-        CHECK(s.refuses_store(name));
-        CHECK(s.complaint(name).ends_with("only if the other nodes are healthy"));
-    }
+    for (const char* name : {"a", "b", "c"}) CHECK(s.refuses_store(name));
+    const std::string advice = s.complaint("a");
+    CHECK(advice.find("only if the other nodes are healthy") != std::string::npos);
+    constexpr std::string_view before_time = "Unix time ";
+    const std::size_t at = advice.find(before_time);
+    REQUIRE(at != std::string::npos);
+    const wall_time named(seconds(std::stoll(advice.substr(at + before_time.size()))));
 
-    restart_with_clocks(-hours(24));
+    s.run(3 * short_grace);
+    restart_with_clocks(named - s.wall_now());
     set_clocks(hours(0));
     s.run(seconds(15));
     s.check_that_all_serve();

@@ -45,7 +45,7 @@ enum class wait_cause : std::uint8_t {
     /// A node may have spent quota that this node has claimed. If it is gone, call `reclaim_quota`.
     quota_witness,
     /// The named node, which is this one, has lost entries that it had acknowledged, and votes only for a node that has them.
-    /// Start such a node. If there is none, recover from the disaster.
+    /// Start such a node, or else recover from the disaster. Do not restart this node, because it would forget the loss.
     lost_entries,
 };
 
@@ -101,7 +101,8 @@ namespace detail {
         case replica: return "may have writes that this node lacks; start it, or call accept_loss";
         case quota_witness: return "may have spent quota; start it, or call reclaim_quota";
         case lost_entries:
-            return "has lost committed entries; start a node that has them, or force the members";
+            return "has lost committed entries, which its restart would hide; start a node that "
+                   "has them, or recover from the disaster";
     }
     return "is awaited";
 }

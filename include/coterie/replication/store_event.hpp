@@ -103,8 +103,8 @@ enum class store_message_errc : std::uint8_t {
     /// for a node of another version.
     not_expected,
     /// The node was away for longer than `grace`, and its store may have keys that the cluster has deleted. To do: start
-    /// the node with an empty store if the other nodes are healthy. If they refuse their stores too, all clocks have been
-    /// wrong: empty no store, and see "Refused stores" in docs/replication-operations.md.
+    /// the node with an empty store if the other nodes are healthy. If all clocks were wrong, empty no store, and follow
+    /// the error of `wait_until_ready`.
     outdated_store,
     /// The store of the node belongs to another cluster. To do: start the node with its own store or an empty one. Set
     /// `is_restored` to take the keys into this cluster.

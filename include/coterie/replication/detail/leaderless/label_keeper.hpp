@@ -204,6 +204,13 @@ inline expected<void, store_message_errc> label_keeper::verdict() const noexcept
 
 inline std::string label_keeper::why_not_usable(const ring_view& view, const std::string& self,
                                                 const held_ranges& ranges, steady_time now) const {
+    // A correction of all clocks during a restart looks like an absence of every node. At its label's time a store is usable.
+    if (standing_ == store_standing::outdated) {
+        const std::uint64_t unix_time = (label_.repaired.word() >> 16) / 1000;
+        return std::string(describe(store_message_errc::outdated_store)) +
+               "; if all clocks were wrong, start the nodes at the Unix time " +
+               std::to_string(unix_time) + " instead, and correct the clocks while they run";
+    }
     if (const auto refusal = verdict(); !refusal.has_value()) return describe(refusal.error());
     if (standing_ == store_standing::unread) return "has not read its store yet";
     const std::string cause = "was down for longer than the grace period, and waits ";
