@@ -118,6 +118,18 @@ TEST_CASE("two processes of one name are reported to the one that hears of the o
     CHECK(a.take("b", message_of({alive("a", 8, profile_of("x:1", 9, me))})).empty());
 }
 
+TEST_CASE("a node that has left takes no late response for a name conflict") {
+    node a("a", 1);
+    a.protocol.join("b", a.now, a.out);
+    REQUIRE(a.out.messages.size() == 1);
+    const std::uint32_t request = a.out.messages.front().message.sequence();
+    a.protocol.leave(a.now, a.out);
+    // The suspicion of an earlier process raises the incarnation above that in the response.
+    CHECK(a.take("b", message_of({believed("a", member_state::suspect, 5)})).empty());
+    const auto earlier = alive("a", 1, profile_of("a:1", 9));
+    CHECK(a.take("b", message_of({earlier}, swim_kind::state_answer, request)).empty());
+}
+
 TEST_CASE("a member that does not answer has time to object, and is dead then") {
     node a("a", 1);
     a.take("b", message_of({alive("b", 1, profile_of("b:1"))}));

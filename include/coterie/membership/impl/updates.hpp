@@ -219,7 +219,9 @@ void basic_swim<M>::learn_of_self(const swim_news& n, const message& in, steady_
         const bool is_told = in.kind() == swim_kind::state_answer &&
                              in.sequence() - announced_ - 1 < sequence_ - announced_;
         const bool is_there = p.rival == process_ || (is_told && n.incarnation < me.incarnation);
-        if (other != 0 && is_there && std::exchange(reported_conflict_, other) != other)
+        // A node that has left has given up its name, and takes on the incarnations of other processes without announcing them.
+        const bool is_conflict = other != 0 && is_there && me.state != member_state::left;
+        if (is_conflict && std::exchange(reported_conflict_, other) != other)
             out.events.push_back({{.what = swim_event_kind::name_conflict,
                                    .member = identity_.name,
                                    .payload = std::string(p.address)}});
