@@ -177,12 +177,16 @@ private:
             world.after(std::chrono::seconds(0), [this, id] { world.crash(id); });
         for (const std::string& name : e.members) {
             if (e.what == event_kind::admitted) seen_[id][name] = roster.find(name)->process;
-            if (e.what == event_kind::removed) taken_over_.emplace(name, seen_[id].at(name));
+            if (e.what == event_kind::removed)
+                taken_over_[{name, seen_[id].at(name)}].insert(roster.cluster);
         }
         for (const trace::node_id other : active()) {
             const membership::roster& theirs = at(other).protocol().roster();
             const std::string& name = world.at(other).name();
-            if (taken_over_.contains({name, theirs.find(name)->process}))
+            // The guarantee holds within one cluster, and a joiner may have gone to a rival before its admission.
+            const auto taken = taken_over_.find({name, theirs.find(name)->process});
+            if (taken != taken_over_.end() &&
+                (!allows_rivals || taken->second.contains(theirs.cluster)))
                 violations += name + " is active after its work was taken over\n";
             if (e.what == event_kind::activated && !allows_rivals &&
                 theirs.cluster != roster.cluster)
@@ -205,7 +209,7 @@ private:
     std::map<trace::node_id, std::map<std::string, std::uint32_t>>
         seen_;  // the process of each name
     std::map<std::pair<std::uint64_t, std::uint64_t>, membership::roster> rosters_;
-    std::set<process_id> taken_over_;
+    std::map<process_id, std::set<std::uint64_t>> taken_over_;  // by these clusters
     trace::node_id holder_ = 0;
     steady_time held_until_;
 };

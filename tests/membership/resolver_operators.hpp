@@ -113,6 +113,7 @@ private:
 
     struct process {
         std::uint32_t number = 0;
+        std::uint64_t cluster = 0;
         bool is_working = false;
         bool is_asked_to_stop = false;
         std::map<std::string, std::uint32_t> admitted;
@@ -243,6 +244,7 @@ private:
         if (e.what == event_kind::activated) {
             self.is_working = true;
             self.number = self.admitted.at(own_name);
+            self.cluster = roster.cluster;
         }
         if (e.has_yielded && !cluster_.allows_rivals) report(own_name + " yields without a rival");
         if (e.what == event_kind::must_stop) self.is_working = false;
@@ -254,8 +256,9 @@ private:
         for (const std::string& name : e.members) {
             if (e.what == event_kind::admitted) self.admitted[name] = roster.find(name)->process;
             const process& other = processes_[id_of(name)];
-            const bool works =
-                other.is_working && world_.at(id_of(name)).state() == sim::node_state::up;
+            const bool has_joined_rival = cluster_.allows_rivals && other.cluster != roster.cluster;
+            const bool works = other.is_working && !has_joined_rival &&
+                               world_.at(id_of(name)).state() == sim::node_state::up;
             if (e.what == event_kind::removed && works && other.number == self.admitted.at(name))
                 report(name + " works after the takeover");
         }

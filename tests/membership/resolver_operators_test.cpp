@@ -75,6 +75,10 @@ TEST_CASE("resolvers recover despite faults that never heal, in 500 seeds", "[.s
 
 TEST_CASE("the resolver keeps its guarantee under the actions of operators") { run_operators(60); }
 
+TEST_CASE("clusters become one after a joiner has founded a rival during its admission") {
+    CHECK(operated_resolvers(731'150'419).run().empty());
+}
+
 TEST_CASE("the resolver keeps its guarantee under the actions of operators, in 500 seeds",
           "[.sweep]") {
     run_operators(seeds_or(500));
