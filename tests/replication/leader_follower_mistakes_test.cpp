@@ -7,6 +7,9 @@
 #include <string>
 #include <vector>
 
+#include <coterie/core/assert.hpp>
+
+#include "core/child.hpp"
 #include "replication/leader_follower_cluster.hpp"
 #include "replication/leader_follower_operators.hpp"
 #include "replication/shipping_storm.hpp"
@@ -21,6 +24,15 @@ namespace {
 
 std::string run_storm(std::uint64_t seed, mutant mistake) {
     return with_mutant(mistake, [seed] { return shipping_storm(seed).run(); });
+}
+
+/// A mutant may also break an assertion of the library, which ends the process. So the seed runs in a child process.
+bool finds(std::uint64_t seed, mutant mistake) {
+    const auto must_pass = [=] {
+        const std::string failure = run_storm(seed, mistake);
+        COTERIE_ASSERT(failure.empty());
+    };
+    return !broken_precondition(must_pass).starts_with("(not aborted)");
 }
 
 struct planted_here {
@@ -79,8 +91,7 @@ TEST_CASE("drawn actions of operators find the mistakes in founding and stopping
 
 TEST_CASE("each mistake in log shipping is found by a sweep of 10,000 seeds", "[.sweep]") {
     for (const planted_here& p : shipping_mistakes())
-        check_first_seed(p.name, p.seed,
-                         [&p](std::uint64_t seed) { return !run_storm(seed, p.name).empty(); });
+        check_first_seed(p.name, p.seed, [&p](std::uint64_t seed) { return finds(seed, p.name); });
 }
 
 }  // namespace coterie::test
