@@ -117,7 +117,7 @@ std::vector<planted> all_mistakes() {
         in_leaders("a promise forgotten by a restart", lead::promise_forgotten, claim::one_leader,
                    true, 127),
         in_leaders("a lease compared with the wall clock", lead::lease_by_wall_clock,
-                   claim::one_leader, true, 1026, steps),
+                   claim::one_leader, true, 7, steps),
         in_leaders("a lease without a margin for drift", lead::lease_without_margin,
                    claim::one_leader, true, 514),
         in_leaders("a lease from when it was answered", lead::lease_from_answer, claim::one_leader,
