@@ -88243,7 +88243,7 @@ auto basic_leader_follower<M>::take_append(const std::string& from, const messag
 template <class M>
 bool basic_leader_follower<M>::has_room() const noexcept {
     const std::size_t memory = log_.memory(log_.base(), log_.last());
-    if (commit_ > saved_) return memory < options_.max_log_bytes;
+    if (commit_ > saved_ && !is_state_lost_) return memory < options_.max_log_bytes;
     return memory / 2 < std::max(options_.max_log_bytes, leader_follower_options().max_log_bytes);
 }
 

@@ -507,6 +507,26 @@ TEST_CASE("a follower that cannot read its own snapshot gets the leader's state"
     CHECK(c.state("b") == strings{"x", "y"});
 }
 
+TEST_CASE("a follower with a full log and no state lets a new synchronous leader commit") {
+    constexpr auto synchronous = shipping_mode::synchronous;
+    auto c = three_with({"x"}, {.mode = synchronous});
+    c.save_snapshot("b");
+    write(c, "a", strings(20, std::string(100, 'x')));
+    c.set_options(
+        {.mode = synchronous, .max_waiting_bytes = 250, .max_log_bytes = 1'000, .kept_bytes = 0});
+    c.set_loading("b", false);
+    c.restart("b");
+    c.run(seconds(1));
+    REQUIRE(c["b"].status().needs_state);
+
+    // The leader sends no state until its first entry is committed, which needs b.
+    REQUIRE(c.lead("a", 2).has_value());
+    c.set_loading("b", true);
+    c.run(seconds(30));
+    CHECK(c.state("b").size() == 21);
+    CHECK(c.faults().empty());
+}
+
 TEST_CASE("a state that is too large or unreadable is reported once, and retried with backoff") {
     const bool is_too_large = GENERATE(false, true);
     CAPTURE(is_too_large);

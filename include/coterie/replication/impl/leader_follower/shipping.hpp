@@ -256,11 +256,12 @@ auto basic_leader_follower<M>::take_append(const std::string& from, const messag
 }
 
 // A snapshot frees only committed entries. After a restart nothing is committed until the new leader's first entry has
-// arrived, so a follower that refused all entries above its limit would wait for ever.
+// arrived, so a follower that refused all entries above its limit would wait for ever. So would one that has lost its
+// state: it can take no snapshot, and the leader sends no state until that first entry is committed.
 template <class M>
 bool basic_leader_follower<M>::has_room() const noexcept {
     const std::size_t memory = log_.memory(log_.base(), log_.last());
-    if (commit_ > saved_) return memory < options_.max_log_bytes;
+    if (commit_ > saved_ && !is_state_lost_) return memory < options_.max_log_bytes;
     return memory / 2 < std::max(options_.max_log_bytes, leader_follower_options().max_log_bytes);
 }
 
