@@ -343,6 +343,23 @@ void check_flips(int flips) {
 
 TEST_CASE("no flipped bit in any kind of file gives a wrong read") { check_flips(30); }
 
+// In SQLite's file format, byte 18 is the write version. SQLite treats a file as read-only if that is above 2.
+TEMPLATE_TEST_CASE("a file whose damaged header forbids all writes does not open", "",
+                   test::state_subject, test::store_subject, test::calls_subject) {
+    const test::temporary_folder folder;
+    test::sqlite_disk disk(test::seed());
+    const auto opens = [&] {
+        return TestType::open(folder.path().string(), disk.name()).has_value();
+    };
+    REQUIRE(opens());
+    REQUIRE(opens());
+    test::sqlite_disk::image files = disk.copy();
+    for (auto& [name, bytes] : files)
+        if (name.ends_with(".sqlite")) bytes.at(18) ^= std::byte{0x20};
+    disk.restore(files);
+    CHECK_FALSE(opens());
+}
+
 TEST_CASE("the flips find wrong reads in a file without a checksum") {
     std::string examples;
     test::fault_counts counts = count_flips<mark_flips>(2'000, examples, adapt::mark_format::plain);

@@ -263,6 +263,10 @@ inline auto sqlite_file::identify(const sqlite_schema& schema) -> outcome {
         return fail(sqlite_errc::foreign, "a database of another application");
     if (*version > schema.version)
         return fail(sqlite_errc::unsupported_version, "version " + std::to_string(*version));
+    // The file was writable until SQLite read its header. No check reports that, and each later write would fail.
+    const bool is_writer = settings_.access != sqlite_access::reader;
+    if (is_writer && ::sqlite3_db_readonly(connection_.get(), "main") != 0)
+        return fail(sqlite_errc::damaged, "its header forbids writes");
     version_ = is_unmarked ? 0 : std::max(*version, 1);
     page_bytes_ = *page_bytes;
     has_tables_ = *names > 0;
