@@ -68,6 +68,7 @@ struct bounds {
     std::vector<network> coarse{};
     std::vector<limit> limits;  ///< an action that is not listed does not happen
     std::size_t depth = 255;    ///< the most steps in a trace
+    bool loses_probes = false;  ///< whether the network drops the pre-votes for the term 0
 
     [[nodiscard]] std::size_t nodes() const { return voters + learners + spares; }
 
@@ -78,6 +79,7 @@ struct bounds {
         if (spares > 0) s += ", " + std::to_string(spares) + " spare";
         s += coarse.empty() ? "; fine steps" : "; coarse steps";
         for (const network n : coarse) (s += ", ") += network_names[static_cast<std::size_t>(n)];
+        if (loses_probes) s += "; no probes";
         s += "; at most " + std::to_string(depth) + " steps";
         for (const limit& l : limits)
             s += ", " + std::to_string(l.most) + ' ' +

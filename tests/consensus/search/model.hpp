@@ -335,7 +335,11 @@ private:
             cached = std::move(next);
         }
         s.nodes[n] = cached;
-        s.in_flight.insert(s.in_flight.end(), cached->sent.begin(), cached->sent.end());
+        for (const shared_packet& p : cached->sent) {
+            const bool is_probe =
+                p->what.kind == consensus::raft_kind::pre_vote && p->what.term == 0;
+            if (!is_probe || !bounds_.loses_probes) s.in_flight.push_back(p);
+        }
         s.violation = s.past.check(s.nodes, n, s.now);
     }
 

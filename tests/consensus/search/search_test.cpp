@@ -137,7 +137,12 @@ enum class length : std::uint8_t {
 outcome explore_and_print(const std::string& name, length how_long) {
     const plan p = plans().at(name);
     bounds b = p.within;
-    if (how_long == length::long_run) b.depth = p.long_depth;
+    if (how_long == length::long_run) {
+        b.depth = p.long_depth;
+        // Probes only serve to name waits, but each order of them and of their responses is a state. At this depth those
+        // exceed 15 GB. The short run and the coarse steps deliver them.
+        b.loses_probes = b.coarse.empty();
+    }
     outcome found = explore(b);
     std::cout << name << " (" << b.text() << "): " << found.states << " states, "
               << found.transitions << " transitions, depth " << found.depth << '\n';
