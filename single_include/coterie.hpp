@@ -56463,6 +56463,7 @@ private:
     result<std::uint64_t> append_commands(std::span<const Command> commands, std::size_t bytes,
                                           steady_time now, output& out);
     [[nodiscard]] bool is_stalled(steady_time now) const;
+    void request_acknowledgement(const peer_progress& p, output& out);
     template <class Push>
     std::uint64_t append_own(Push&& push, steady_time now, output& out);
     [[nodiscard]] result<void> check_entries(const message& m) const;
@@ -59404,6 +59405,9 @@ void basic_raft<C, E, M>::take_heartbeat_answer(std::size_t peer, const message&
 
     p.retry_at = saturating_add(now, std::min((now - p.moved_at) / 2, options_.election_timeout));
     (void)send_append(peer, true, now, out);
+    const steady_time overdue_at =
+        saturating_add(p.stored_at, stall_timeouts_ * options_.election_timeout);
+    if (m.index >= last_index() && now >= overdue_at) request_acknowledgement(p, out);
 }
 
 template <replicable C, class E, class M>
@@ -59709,6 +59713,15 @@ bool basic_raft<C, E, M>::is_stalled(steady_time now) const {
             now < saturating_add(peers_[i].moved_at, stall_timeouts_ * options_.election_timeout))
             moving.insert(i);
     return !quorums_.is_commit_quorum(moving);
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::request_acknowledgement(const peer_progress& p, output& out) {
+    message& m = send(p.name, raft_kind::append, out);
+    m.index = last_index();
+    m.log_term = term_of(m.index);
+    m.commit = commit_;
+    out.messages.back().via = channel::datagram;
 }
 
 template <replicable C, class E, class M>

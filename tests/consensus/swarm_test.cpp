@@ -55,6 +55,11 @@ TEST_CASE("Raft is safe and recovers, whatever the cluster, the options and the 
     CHECK(counts["runs outside of Raft's promise"] < seeds / 20);
 }
 
+TEST_CASE("a leader whose stream breaks after a lost acknowledgement is replaced", "[slow]") {
+    swarm::tally counts = check_seeds(731'203'524, 1);
+    CHECK(counts["leaders whose appends never arrive"] == 1);
+}
+
 TEST_CASE("Raft is safe and recovers in 100,000 swarm runs", "[.swarm][.sweep]") {
     const std::uint64_t first = coterie::test::seed();
     const std::uint64_t count = coterie::test::seeds_or(100'000);

@@ -389,6 +389,7 @@ private:
     result<std::uint64_t> append_commands(std::span<const Command> commands, std::size_t bytes,
                                           steady_time now, output& out);
     [[nodiscard]] bool is_stalled(steady_time now) const;
+    void request_acknowledgement(const peer_progress& p, output& out);
     template <class Push>
     std::uint64_t append_own(Push&& push, steady_time now, output& out);
     [[nodiscard]] result<void> check_entries(const message& m) const;

@@ -105,6 +105,9 @@ void basic_raft<C, E, M>::take_heartbeat_answer(std::size_t peer, const message&
     // An append may be lost. If it is only slow, more of them would queue behind it, so they back off.
     p.retry_at = saturating_add(now, std::min((now - p.moved_at) / 2, options_.election_timeout));
     (void)send_append(peer, true, now, out);
+    const steady_time overdue_at =
+        saturating_add(p.stored_at, stall_timeouts_ * options_.election_timeout);
+    if (m.index >= last_index() && now >= overdue_at) request_acknowledgement(p, out);
 }
 
 template <replicable C, class E, class M>

@@ -21,6 +21,7 @@
 #include <coterie/consensus/raft_event.hpp>
 #include <coterie/consensus/raft_message.hpp>
 #include <coterie/core/assert.hpp>
+#include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/protocol.hpp>
@@ -120,6 +121,17 @@ bool basic_raft<C, E, M>::is_stalled(steady_time now) const {
             now < saturating_add(peers_[i].moved_at, stall_timeouts_ * options_.election_timeout))
             moving.insert(i);
     return !quorums_.is_commit_quorum(moving);
+}
+
+// A follower that has all entries does not count as stalled, because its disk may only be slow. But its acknowledgement may
+// be lost, and the stream broken since. The leader would then neither commit nor step down, so it asks by a datagram.
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::request_acknowledgement(const peer_progress& p, output& out) {
+    message& m = send(p.name, raft_kind::append, out);
+    m.index = last_index();
+    m.log_term = term_of(m.index);
+    m.commit = commit_;
+    out.messages.back().via = channel::datagram;
 }
 
 // Returns: whether something was sent.
