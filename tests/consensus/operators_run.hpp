@@ -203,7 +203,10 @@ public:
 
         // The last stop of the script may take its whole limit.
         serve_for(profile.duration + operators_.steps.stop_limit);
-        for (int i = 0; i < 60 && !operators_.unfinished().empty(); ++i) serve_for(seconds(1));
+        for (int i = 0; i < 60 && !operators_.unfinished().empty(); ++i) {
+            serve_for(seconds(1));
+            empty_stray_nodes();
+        }
         if (!operators_.unfinished().empty()) fail("unfinished: " + operators_.unfinished());
         // A permanent fault may have waited for the last procedure.
         world_.run_for(seconds(1));
@@ -388,6 +391,23 @@ private:
         if (sim::host* const node = leader())
             ledger_on(*node).change_members({{remove, name}, {add_voter, name}}, call_timeout,
                                             [](const auto&) {});
+    }
+    /// A late message from before a restore can take an emptied node into the old cluster. The manual empties it again.
+    void empty_stray_nodes() {
+        std::set<std::string> named;
+        for_each_working([&named](host& node) {
+            for (const peer_wait& wait : node.waits())
+                if (wait.cause == wait_cause::other_cluster) named.insert(wait.peer);
+        });
+        for (const std::string& name : named) {
+            sim::host* const stray = host_of(name);
+            if (stray == nullptr || log_on(*stray).status().last > 0) continue;
+            sim::node& machine = stray->machine();
+            world_.crash(machine.id());
+            machine.disk().wipe();
+            stores_[name] = {};
+            world_.restart(machine.id());
+        }
     }
     void follow_waits() {
         operators_.follow_waits();

@@ -88,6 +88,12 @@ TEST_CASE("each working member serves while a minority never recovers", "[slow]"
     check_permanent_faults<memory_ledger>(1, 40);
 }
 
+TEST_CASE("an emptied voter that has joined the cluster before a restore is emptied again",
+          "[slow]") {
+    tally counts;
+    CHECK(first_failure(trouble::permanent, 731'151'257, 1, counts).empty());
+}
+
 TEST_CASE("each working member serves while a minority never recovers, in 2,000 seeds",
           "[.sweep]") {
     check_permanent_faults<memory_ledger>(first_seed(), seeds_or(2'000));
