@@ -216,11 +216,14 @@ private:
     void check_readiness(host& node, node_model& model) {
         std::set<int> common;
         const auto ready = count_others(node.name(), [](const auto& n) { return n.is_ready; });
+        // If the only ready node is cut off for good, this one syncs with a starting peer that has the earlier data.
+        const auto is_source = [](const auto& n) { return n.is_ready && !n.is_faulty; };
+        const bool has_source = count_others(node.name(), is_source) > 0;
         for (const int number : acknowledged_) {
             const auto holds = [number](const auto& n) {
                 return n.is_ready && n.held.contains(number);
             };
-            if (ready > 0 && count_others(node.name(), holds) == ready) common.insert(number);
+            if (has_source && count_others(node.name(), holds) == ready) common.insert(number);
         }
         node.wait_until_ready(std::chrono::hours(1), [&, common](const auto& result) {
             if (!result) return;
