@@ -55969,6 +55969,8 @@ struct raft_state {
     std::uint64_t handed_over_at_ = 0;
 
     unsigned stall_timeouts_ = 4;
+
+    unsigned overtaken_requests_ = 0;
     std::string successor_;
     steady_time transfer_ends_at_;
     std::size_t waiting_bytes_ = 0;
@@ -56451,6 +56453,7 @@ private:
     message& answer_vote(const std::string& to, const message& asked, persist_token after,
                          output& out);
     void count_vote(std::size_t peer, bool yes, steady_time now, output& out);
+    void let_candidate_catch_up(const message& request, steady_time now);
     void judge_election(steady_time now, output& out);
     void lead(steady_time now, output& out);
     void begin_progress(std::size_t peer, steady_time now) {
@@ -58087,6 +58090,17 @@ auto basic_raft<C, E, M>::take_vote_request(const std::string& from, const messa
 }
 
 template <replicable C, class E, class M>
+void basic_raft<C, E, M>::let_candidate_catch_up(const message& request, steady_time now) {
+    const bool has_later_log =
+        std::pair(request.log_term, request.index) > std::pair(last_term(), last_index());
+    if (options_.pre_vote || !leader_.empty() || !has_later_log) return;
+    overtaken_requests_ = std::min(overtaken_requests_ + 1, 10U);
+    if (overtaken_requests_ <= 2) return;
+    const auto wait = (1U << overtaken_requests_) * options_.election_timeout;
+    election_at_ = std::max(election_at_, saturating_add(now, wait));
+}
+
+template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::answer_vote(const std::string& to, const message& asked,
                                       persist_token after, output& out) -> message& {
     const bool is_real = asked.kind == raft_kind::vote;
@@ -58878,6 +58892,7 @@ auto basic_raft<C, E, M>::receive(const std::string& from, const message& m, ste
         wake(now, out);
         if (was_hibernating && (m.kind == raft_kind::pre_vote || *peer == nobody)) return {};
     }
+    if (!is_current && m.kind == raft_kind::vote) let_candidate_catch_up(m, now);
     if (!is_current) return take_outdated(from, m, out);
     if (m.term > term_) {
         switch (m.kind) {
@@ -60064,6 +60079,7 @@ template <replicable C, class E, class M>
 void basic_raft<C, E, M>::set_leader(const std::string& leader, output& out) {
     if (leader_ == leader) return;
     leader_ = leader;
+    overtaken_requests_ = 0;
     tell({.what = raft_event::kind::leader_changed, .index = term_, .node = leader}, out);
 }
 

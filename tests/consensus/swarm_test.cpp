@@ -60,6 +60,11 @@ TEST_CASE("a leader whose stream breaks after a lost acknowledgement is replaced
     CHECK(counts["leaders whose appends never arrive"] == 1);
 }
 
+TEST_CASE("without PreVote, a slow voter is elected by a fast one that does not know it",
+          "[slow]") {
+    CHECK(check_seeds(731'228'103, 1)["runs outside of Raft's promise"] == 0);
+}
+
 TEST_CASE("Raft is safe and recovers in 100,000 swarm runs", "[.swarm][.sweep]") {
     const std::uint64_t first = coterie::test::seed();
     const std::uint64_t count = coterie::test::seeds_or(100'000);

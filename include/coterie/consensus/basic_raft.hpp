@@ -376,6 +376,7 @@ private:
     message& answer_vote(const std::string& to, const message& asked, persist_token after,
                          output& out);
     void count_vote(std::size_t peer, bool yes, steady_time now, output& out);
+    void let_candidate_catch_up(const message& request, steady_time now);
     void judge_election(steady_time now, output& out);
     void lead(steady_time now, output& out);
     void begin_progress(std::size_t peer, steady_time now) {

@@ -272,6 +272,8 @@ struct raft_state {
     std::uint64_t handed_over_at_ = 0;
     // A leader waits so many election timeouts for its appends to arrive.
     unsigned stall_timeouts_ = 4;
+    // Since the last leader, so many candidates with a later log have asked in an outdated term.
+    unsigned overtaken_requests_ = 0;
     std::string successor_;
     steady_time transfer_ends_at_;
     std::size_t waiting_bytes_ = 0;    // of entries that are not committed

@@ -131,6 +131,20 @@ auto basic_raft<C, E, M>::take_vote_request(const std::string& from, const messa
     return {};
 }
 
+// Without PreVote, a node that cannot win raises its term at each timeout. A voter that its old configuration lacks hears
+// of that term only from a refusal. If that voter has the longer timeout, each of its requests is outdated, and nobody is
+// elected. So this node waits twice as long each time. The first two refusals may be chance.
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::let_candidate_catch_up(const message& request, steady_time now) {
+    const bool has_later_log =
+        std::pair(request.log_term, request.index) > std::pair(last_term(), last_index());
+    if (options_.pre_vote || !leader_.empty() || !has_later_log) return;
+    overtaken_requests_ = std::min(overtaken_requests_ + 1, 10U);
+    if (overtaken_requests_ <= 2) return;
+    const auto wait = (1U << overtaken_requests_) * options_.election_timeout;
+    election_at_ = std::max(election_at_, saturating_add(now, wait));
+}
+
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::answer_vote(const std::string& to, const message& asked,
                                       persist_token after, output& out) -> message& {

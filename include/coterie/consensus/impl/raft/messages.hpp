@@ -129,6 +129,7 @@ auto basic_raft<C, E, M>::receive(const std::string& from, const message& m, ste
         wake(now, out);
         if (was_hibernating && (m.kind == raft_kind::pre_vote || *peer == nobody)) return {};
     }
+    if (!is_current && m.kind == raft_kind::vote) let_candidate_catch_up(m, now);
     if (!is_current) return take_outdated(from, m, out);
     if (m.term > term_) {
         switch (m.kind) {

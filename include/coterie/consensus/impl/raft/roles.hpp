@@ -62,6 +62,7 @@ template <replicable C, class E, class M>
 void basic_raft<C, E, M>::set_leader(const std::string& leader, output& out) {
     if (leader_ == leader) return;
     leader_ = leader;
+    overtaken_requests_ = 0;
     tell({.what = raft_event::kind::leader_changed, .index = term_, .node = leader}, out);
 }
 
