@@ -53790,6 +53790,7 @@ namespace detail {
 
 struct member_report {
     steady_time asked_at = steady_time::min();
+    std::uint64_t disk = 0;
     std::uint64_t term = 0;
     std::uint64_t ticket = 0;
     std::uint32_t machine_version = 0;
@@ -54340,6 +54341,20 @@ public:
         return is_probed(raft, c) && raft.fault_of(c.node, since_) == fault;
     }
 
+    template <class Raft>
+    [[nodiscard]] bool confirm_disk(Raft& raft, const member_change& c, std::uint64_t disk,
+                                    steady_time now, typename Raft::output& out) {
+        if (!is_probed(raft, c)) return true;
+        const auto* const report = raft.report_of(c.node);
+        if (report != nullptr && report->asked_at >= since_ && report->disk == disk) return true;
+        const steady_time settled_at = saturating_add(since_, raft.options_.election_timeout);
+        if (raft.sightings_.of(c.node).at >= settled_at) return true;
+        if (now < inquire_at_) return false;
+        inquire_at_ = saturating_add(now, raft.options_.heartbeat_interval / 2);
+        raft.inquire(c.node, now, out);
+        return false;
+    }
+
 private:
     [[nodiscard]] static bool is_probed(const auto& raft, const member_change& c) {
         return c.what != change_kind::remove && c.node != raft.identity_.name;
@@ -54347,6 +54362,7 @@ private:
 
     steady_time since_ = steady_time::max();
     steady_time probe_at_ = steady_time::min();
+    steady_time inquire_at_ = steady_time::min();
 };
 
 }
@@ -54481,6 +54497,7 @@ public:
             if (disk == 0 || disk != disk_number(raft.members(), c.node)) continue;
             if (probe_.shows(raft, c, wait_cause::lost_disk)) return unfit(raft_errc::lost_disk, c);
             if (probe_.is_silent(raft, c)) return {};
+            if (!probe_.confirm_disk(raft, c, disk, now, out)) return {};
         }
         return raft.members();
     }
@@ -56549,7 +56566,7 @@ private:
     result<void> take_notice(const std::string& from, const message& m, steady_time now,
                              output& out);
     void inquire(const std::string& node, steady_time now, output& out);
-    void take_report(std::size_t peer, std::uint64_t term, const notice& n, steady_time now);
+    void take_report(std::size_t peer, const message& m, const notice& n, steady_time now);
     void tell_version(std::size_t peer, steady_time now, output& out);
     void tell_if_removed(const std::string& node, steady_time now, output& out);
     void take_removal(const notice& n, steady_time now, output& out);
@@ -59044,7 +59061,7 @@ auto basic_raft<C, E, M>::take_notice(const std::string& from, const message& m,
 
     const std::size_t peer = find(from);
     if (peer == nobody) return {};
-    if (n->kind == notice_kind::report) take_report(peer, m.term, *n, now);
+    if (n->kind == notice_kind::report) take_report(peer, m, *n, now);
 
     if (m.term != term_ || role_ != raft_role::leader) return {};
     if (n->kind == notice_kind::offer) take_offer(peer, *n, now, out);
@@ -59058,7 +59075,7 @@ void basic_raft<C, E, M>::inquire(const std::string& node, steady_time now, outp
 }
 
 template <replicable C, class E, class M>
-void basic_raft<C, E, M>::take_report(std::size_t peer, std::uint64_t term, const notice& n,
+void basic_raft<C, E, M>::take_report(std::size_t peer, const message& m, const notice& n,
                                       steady_time now) {
 
     const std::uint64_t age = clock_value(now) - n.number;
@@ -59066,7 +59083,8 @@ void basic_raft<C, E, M>::take_report(std::size_t peer, std::uint64_t term, cons
     const steady_time asked_at = now - nanoseconds(static_cast<nanoseconds::rep>(age));
     if (asked_at < peers_[peer].report.asked_at) return;
     peers_[peer].report = {.asked_at = asked_at,
-                           .term = term,
+                           .disk = m.disk,
+                           .term = m.term,
                            .ticket = n.ticket,
                            .machine_version = n.machine_version,
                            .cluster_version = n.members.version};

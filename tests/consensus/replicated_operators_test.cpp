@@ -94,6 +94,12 @@ TEST_CASE("an emptied voter that has joined the cluster before a restore is empt
     CHECK(first_failure(trouble::permanent, 731'151'257, 1, counts).empty());
 }
 
+TEST_CASE("a late response from a lost disk does not let add_voter succeed", "[slow]") {
+    tally counts;
+    CHECK(first_failure(trouble::permanent, 731'151'772, 1, counts).empty());
+    CHECK(counts.refused_lost_disks > 0);
+}
+
 TEST_CASE("each working member serves while a minority never recovers, in 2,000 seeds",
           "[.sweep]") {
     check_permanent_faults<memory_ledger>(first_seed(), seeds_or(2'000));

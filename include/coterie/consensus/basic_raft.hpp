@@ -477,7 +477,7 @@ private:
     result<void> take_notice(const std::string& from, const message& m, steady_time now,
                              output& out);
     void inquire(const std::string& node, steady_time now, output& out);
-    void take_report(std::size_t peer, std::uint64_t term, const notice& n, steady_time now);
+    void take_report(std::size_t peer, const message& m, const notice& n, steady_time now);
     void tell_version(std::size_t peer, steady_time now, output& out);
     void tell_if_removed(const std::string& node, steady_time now, output& out);
     void take_removal(const notice& n, steady_time now, output& out);

@@ -81,6 +81,7 @@ namespace detail {
 /// The response of a member to this node's latest inquiry.
 struct member_report {
     steady_time asked_at = steady_time::min();
+    std::uint64_t disk = 0;
     std::uint64_t term = 0;
     std::uint64_t ticket = 0;
     std::uint32_t machine_version = 0;

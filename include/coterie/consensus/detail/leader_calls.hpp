@@ -154,6 +154,7 @@ public:
             if (disk == 0 || disk != disk_number(raft.members(), c.node)) continue;
             if (probe_.shows(raft, c, wait_cause::lost_disk)) return unfit(raft_errc::lost_disk, c);
             if (probe_.is_silent(raft, c)) return {};
+            if (!probe_.confirm_disk(raft, c, disk, now, out)) return {};
         }
         return raft.members();
     }

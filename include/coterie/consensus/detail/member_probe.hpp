@@ -7,6 +7,7 @@
 // disk counts already. So the call probes each added node, from before the change until its end.
 
 #include <algorithm>
+#include <cstdint>
 #include <span>
 
 #include <coterie/consensus/configuration.hpp>
@@ -38,6 +39,23 @@ public:
     [[nodiscard]] bool shows(const auto& raft, const member_change& c, wait_cause fault) const {
         return is_probed(raft, c) && raft.fault_of(c.node, since_) == fault;
     }
+    /// Returns whether a member has shown a disk since the first probe, and otherwise asks it.
+    ///
+    /// The response to a probe does not say when it was asked for, so it may be a late one from before the disk was lost.
+    /// A report does. A node of 0.3.0 sends none, and is believed if it still responds after an election timeout.
+    template <class Raft>
+    [[nodiscard]] bool confirm_disk(Raft& raft, const member_change& c, std::uint64_t disk,
+                                    steady_time now, typename Raft::output& out) {
+        if (!is_probed(raft, c)) return true;
+        const auto* const report = raft.report_of(c.node);
+        if (report != nullptr && report->asked_at >= since_ && report->disk == disk) return true;
+        const steady_time settled_at = saturating_add(since_, raft.options_.election_timeout);
+        if (raft.sightings_.of(c.node).at >= settled_at) return true;
+        if (now < inquire_at_) return false;
+        inquire_at_ = saturating_add(now, raft.options_.heartbeat_interval / 2);
+        raft.inquire(c.node, now, out);
+        return false;
+    }
 
 private:
     [[nodiscard]] static bool is_probed(const auto& raft, const member_change& c) {
@@ -46,6 +64,7 @@ private:
 
     steady_time since_ = steady_time::max();  // the first probe
     steady_time probe_at_ = steady_time::min();
+    steady_time inquire_at_ = steady_time::min();
 };
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail

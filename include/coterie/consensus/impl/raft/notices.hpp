@@ -68,7 +68,7 @@ auto basic_raft<C, E, M>::take_notice(const std::string& from, const message& m,
 
     const std::size_t peer = find(from);
     if (peer == nobody) return {};
-    if (n->kind == notice_kind::report) take_report(peer, m.term, *n, now);
+    if (n->kind == notice_kind::report) take_report(peer, m, *n, now);
 
     if (m.term != term_ || role_ != raft_role::leader) return {};
     if (n->kind == notice_kind::offer) take_offer(peer, *n, now, out);
@@ -84,7 +84,7 @@ void basic_raft<C, E, M>::inquire(const std::string& node, steady_time now, outp
 }
 
 template <replicable C, class E, class M>
-void basic_raft<C, E, M>::take_report(std::size_t peer, std::uint64_t term, const notice& n,
+void basic_raft<C, E, M>::take_report(std::size_t peer, const message& m, const notice& n,
                                       steady_time now) {
     // The inquiry may be that of an earlier process of this node.
     const std::uint64_t age = clock_value(now) - n.number;
@@ -92,7 +92,8 @@ void basic_raft<C, E, M>::take_report(std::size_t peer, std::uint64_t term, cons
     const steady_time asked_at = now - nanoseconds(static_cast<nanoseconds::rep>(age));
     if (asked_at < peers_[peer].report.asked_at) return;
     peers_[peer].report = {.asked_at = asked_at,
-                           .term = term,
+                           .disk = m.disk,
+                           .term = m.term,
                            .ticket = n.ticket,
                            .machine_version = n.machine_version,
                            .cluster_version = n.members.version};
