@@ -26,9 +26,16 @@
 
 namespace coterie::test::library {
 
-/// A file or folder of 0.4.0 and of each later release. Add each new release here.
+/// A file or folder of 0.5.0 and of each later release. Add each new release here.
+inline std::vector<std::filesystem::path> since_0_5(const std::filesystem::path& name) {
+    return {project_data_dir() / "releases/4f2b2063" / name};
+}
+
+/// A file or folder of 0.4.0 and of each later release.
 inline std::vector<std::filesystem::path> since_0_4(const std::filesystem::path& name) {
-    return {project_data_dir() / "releases/dbdcab65" / name};
+    auto all = since_0_5(name);
+    all.insert(all.begin(), project_data_dir() / "releases/dbdcab65" / name);
+    return all;
 }
 
 /// A file or folder of 0.3.0 and of each later release.

@@ -26,6 +26,7 @@ inline constexpr release_with_values releases_with_values[] = {
     {"6e15778", wire_release::commit_6e15778}, {"ec43dc4", wire_release::commit_ec43dc4},
     {"b52dca7c", wire_release::unknown},  // Since 0.2.0 the bytes name their layout.
     {"2a987345", wire_release::unknown},       {"dbdcab65", wire_release::unknown},
+    {"4f2b2063", wire_release::unknown},
 };
 
 struct value_row {

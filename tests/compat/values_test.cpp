@@ -130,7 +130,7 @@ TEST_CASE("today's build writes the bytes of the release, or the last ones of wi
 
 TEST_CASE("releases since 0.2.0 wrote the same values as ec43dc4, in the new versions") {
     // The writer gave all releases the same inputs, so the earlier one confirms the values of the later ones.
-    const std::string commit = GENERATE("b52dca7c", "2a987345", "dbdcab65");
+    const std::string commit = GENERATE("b52dca7c", "2a987345", "dbdcab65", "4f2b2063");
     CAPTURE(commit);
     const auto earlier = value_rows("ec43dc4");
     const auto rows = value_rows(commit);

@@ -23,6 +23,9 @@ from kv_server import wait_until
 PROGRAM = nodes.PROGRAMS.parents[1] / "examples/bin/payments"
 FOLDER_OF_0_3_0 = nodes.ROOT / "tests/data/releases/2a987345/payments.tar.xz"
 FOLDER_OF_0_4_0 = nodes.ROOT / "tests/data/releases/dbdcab65/payments.tar.xz"
+FOLDER_OF_0_5_0 = nodes.ROOT / "tests/data/releases/4f2b2063/payments.tar.xz"
+PAYMENTS_SINCE_0_4_0 = [(['"quoted"', "quoted"], "1 EUR"), (['"bare"', "bare"], "2 EUR"),
+                        ([r'"a\"b\\c"', r'a"b\c'], "3 EUR"), (["interrupted", '"interrupted"'], "7 EUR")]
 
 
 class Payments(unittest.TestCase):
@@ -195,9 +198,10 @@ class Payments(unittest.TestCase):
             (['"interrupted"', "interrupted"], "7 EUR")])
 
     def test_no_payment_of_0_4_0_is_booked_again(self):
-        self.check_not_booked_again(FOLDER_OF_0_4_0, [
-            (['"quoted"', "quoted"], "1 EUR"), (['"bare"', "bare"], "2 EUR"), ([r'"a\"b\\c"', r'a"b\c'], "3 EUR"),
-            (["interrupted", '"interrupted"'], "7 EUR")])
+        self.check_not_booked_again(FOLDER_OF_0_4_0, PAYMENTS_SINCE_0_4_0)
+
+    def test_no_payment_of_0_5_0_is_booked_again(self):
+        self.check_not_booked_again(FOLDER_OF_0_5_0, PAYMENTS_SINCE_0_4_0)
 
     def test_the_keys_of_0_3_0_are_found_without_its_ledger(self):
         self.unpack(FOLDER_OF_0_3_0)
