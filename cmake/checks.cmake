@@ -4,6 +4,7 @@
 # glob: a new one is covered without an edit. Those with the label `sources` run for every change.
 
 set(tools ${PROJECT_SOURCE_DIR}/tools)
+set(single ${PROJECT_BINARY_DIR}/single_include/coterie.hpp)
 
 # What calls the compiler and the tools by itself uses these flags.
 set(flags -std=c++23 -I${PROJECT_SOURCE_DIR}/include)
@@ -49,7 +50,6 @@ endfunction()
 
 if(CMAKE_CROSSCOMPILING)
     # wasm32-wasi has no threads, and what adapt/ ties to is not installed for it.
-    set(single ${PROJECT_BINARY_DIR}/single_include/coterie.hpp)
     file(GLOB rooms RELATIVE ${PROJECT_SOURCE_DIR}/include/coterie CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/include/coterie/*.hpp)
     list(REMOVE_ITEM rooms sim.hpp)
     list(TRANSFORM rooms REPLACE "\\.hpp$" "")
@@ -184,7 +184,7 @@ coterie_add_check(links ${Python3_EXECUTABLE} ${tools}/links.py)
 coterie_add_check(raft_rules ${Python3_EXECUTABLE} ${tools}/raft_rules.py)
 coterie_add_check(guarantees ${Python3_EXECUTABLE} ${tools}/guarantees.py)
 coterie_add_check(error_table ${Python3_EXECUTABLE} ${tools}/error_table.py)
-coterie_add_check(single_include ${Python3_EXECUTABLE} ${tools}/amalgamate.py --check)
+coterie_add_check(single_include ${Python3_EXECUTABLE} ${tools}/amalgamate.py --output ${single})
 coterie_add_check(diagnostics ${Python3_EXECUTABLE} ${tools}/diagnostics.py --compiler ${CMAKE_CXX_COMPILER})
 coterie_add_check(format ${Python3_EXECUTABLE} ${tools}/format.py --check)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")

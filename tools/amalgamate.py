@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSL-1.0
-"""Writes the library as one file, single_include/coterie.hpp, for Compiler Explorer and quick trials.
+"""Writes the library as one file, by default build/coterie.hpp, for Compiler Explorer and quick trials.
 
 The file holds each header that needs the standard library alone, once, without its comments. What
 coterie/coterie.hpp includes is always compiled, and by default so are the ADAPTERS. A header of another room is
@@ -13,7 +13,7 @@ import sys
 
 import headers
 
-TARGET = headers.ROOT / "single_include" / "coterie.hpp"
+TARGET = headers.ROOT / "build" / "coterie.hpp"
 COMMAND = "python3 tools/amalgamate.py"
 
 # What the first programs use beyond the modules' headers, each with the condition under which it is compiled.
@@ -160,7 +160,7 @@ class Writer:
         self.put(needed_by, lines, f"\n// <coterie/{header}>\n")
 
 
-def amalgamated():
+def amalgamated() -> str:
     """The text of the single header."""
     numbers = headers.version()
     version = {"version": ".".join(numbers), **dict(zip(("major", "minor", "patch"), numbers))}
@@ -184,22 +184,13 @@ def amalgamated():
 def main():
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--check", action="store_true", help="write nothing; fail where the file is not up to date")
     parser.add_argument("--output", type=type(TARGET), default=TARGET, help="the file to write")
     arguments = parser.parse_args()
 
     text = amalgamated()
-    shown = arguments.output
-    if shown.is_relative_to(headers.ROOT):
-        shown = shown.relative_to(headers.ROOT)
-    if not arguments.check:
-        arguments.output.parent.mkdir(parents=True, exist_ok=True)
-        arguments.output.write_text(text)
-        print(f"wrote {shown}: {len(text.splitlines())} lines, {len(text) // 1000} kB")
-    elif not arguments.output.exists():
-        sys.exit(f"error: {shown} is missing. Run: {COMMAND}")
-    elif arguments.output.read_text() != text:
-        sys.exit(f"error: {shown} is not what the headers are now. Run: {COMMAND}")
+    arguments.output.parent.mkdir(parents=True, exist_ok=True)
+    arguments.output.write_text(text)
+    print(f"wrote {arguments.output}: {len(text.splitlines())} lines, {len(text) // 1000} kB")
     return 0
 
 

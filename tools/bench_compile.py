@@ -16,6 +16,7 @@ import subprocess
 import sys
 import tempfile
 
+from amalgamate import amalgamated
 from bench_table import print_head
 from headers import INCLUDE, ROOT
 
@@ -81,7 +82,8 @@ def measure_cart(compiler: str, rounds: int) -> None:
 
 
 def measure_single_header(compile_only: Command, rounds: int) -> None:
-    header = ROOT / "single_include/coterie.hpp"
+    header = pathlib.Path("coterie.hpp")
+    header.write_text(amalgamated())
     command = [*compile_only, "-include", str(header), "-x", "c++", os.devnull]
     all_modules = [f"-D{macro}" for macro in sorted(set(re.findall(r"COTERIE_WITH_[A-Z]+", header.read_text())))]
     compare({"the single header": command, "  with all modules": command + all_modules}, rounds)

@@ -88,8 +88,7 @@ def shares_of(root: pathlib.Path, files: list[str], cache: str) -> list[tuple[li
 def lint(root: pathlib.Path, files: list[str], tool: str, flags: list[str],
          alone: bool = False) -> dict[str, str | None]:
     """What each linter finds wrong with its share of the files, or None."""
-    cpp = [file for file in files
-           if file.endswith((".cpp", ".hpp")) and not file.startswith(("include/", "single_include/"))]
+    cpp = [file for file in files if file.endswith((".cpp", ".hpp")) and not file.startswith("include/")]
     groups = [[file] for file in cpp] if alone else lint_units.grouped(root, cpp)
     # mypy's cache lets its later runs skip the standard library.
     with tempfile.TemporaryDirectory() as cache, concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
