@@ -300,14 +300,14 @@ set_tests_properties(consumer.find_package PROPERTIES FIXTURES_REQUIRED installe
 file(MAKE_DIRECTORY ${built})
 
 # The manual's first steps. Hiding each library in turn takes a minute, so that class runs only nightly.
-foreach(class IN ITEMS BareMachine FetchedRelease OneLibraryMissing)
+foreach(class IN ITEMS BareMachine FetchedFromGit OneLibraryMissing)
     coterie_add_check(
         first_steps.${class} ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tests/support/run_unittest.py
         ${consumers}/first_steps_test.py ${class}
     )
     set_tests_properties(first_steps.${class} PROPERTIES ENVIRONMENT COTERIE_COMPILER=${CMAKE_CXX_COMPILER})
 endforeach()
-set_property(TEST first_steps.BareMachine first_steps.FetchedRelease APPEND PROPERTY LABELS sources)
+set_property(TEST first_steps.BareMachine first_steps.FetchedFromGit APPEND PROPERTY LABELS sources)
 
 # The README's programs and the quickstart programs, in both language modes. The first also compiles every header.
 foreach(way IN ITEMS include_cxx20 include_cxx23 installed_cxx20 installed_cxx23 fetched_cxx20 fetched_cxx23)

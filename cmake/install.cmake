@@ -12,8 +12,8 @@ install(TARGETS coterie_cxx20 EXPORT coterie-targets INCLUDES DESTINATION ${CMAK
 install(EXPORT coterie-targets NAMESPACE coterie:: DESTINATION ${package_dir} COMPONENT headers)
 
 configure_package_config_file(cmake/coterie-config.cmake.in coterie-config.cmake INSTALL_DESTINATION ${package_dir})
-# A program written against a release keeps working, and so must its find_package(coterie 0.1).
-write_basic_package_version_file(coterie-config-version.cmake COMPATIBILITY AnyNewerVersion ARCH_INDEPENDENT)
+# A new minor version may need upgrade steps.
+write_basic_package_version_file(coterie-config-version.cmake COMPATIBILITY SameMinorVersion ARCH_INDEPENDENT)
 install(
     FILES ${CMAKE_CURRENT_BINARY_DIR}/coterie-config.cmake
           ${CMAKE_CURRENT_BINARY_DIR}/coterie-config-version.cmake

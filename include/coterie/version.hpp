@@ -4,7 +4,7 @@
 // The version, stated here and nowhere else: the build and the packages read it from these three lines.
 
 #define COTERIE_VERSION_MAJOR 0
-#define COTERIE_VERSION_MINOR 5
+#define COTERIE_VERSION_MINOR 6
 #define COTERIE_VERSION_PATCH 0
 
 #define COTERIE_DETAIL_QUOTE_(x) #x

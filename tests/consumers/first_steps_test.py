@@ -17,7 +17,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path += [str(ROOT / "tools"), str(ROOT / "tests/compat")]
 
 import snippets  # noqa: E402
-from release_build import RELEASES, is_in_history  # noqa: E402
+from release_build import is_in_history  # noqa: E402
 
 COMPILER = os.environ.get("COTERIE_COMPILER", "c++")
 PARTS = {"tests", "examples", "benchmarks"}
@@ -147,18 +147,19 @@ class OneLibraryMissing(FirstStep):
                 self.assertEqual(self.install_anew(f"-DPKG_CONFIG_EXECUTABLE={script}"), {})
 
 
-class FetchedRelease(FirstStep):
+class FetchedFromGit(FirstStep):
     def setUp(self):
         super().setUp()
         self.cmake_lines = block_with("FetchContent_Declare", "README.md")
-        self.releases = [folder.name for folder in RELEASES.iterdir()]
-        if not all(map(is_in_history, self.releases)):
-            self.skipTest("the git history lacks a release; run git fetch --unshallow")
 
-    def test_both_pages_pin_the_full_commit_of_the_newest_release(self):
+    def test_both_pages_fetch_main(self):
         self.assertEqual(block_with("FetchContent_Declare", "docs/install.md"), self.cmake_lines)
-        newest = self.call("git", "-C", ROOT, "merge-base", "--independent", *self.releases).strip()
-        self.assertRegex(self.cmake_lines, rf"GIT_TAG {newest}\s")
+        self.assertRegex(self.cmake_lines, r"GIT_TAG main\s")
 
-    def test_the_lines_build_the_first_program(self):
-        self.check_first_program(self.cmake_lines.replace("<repository-url>", ROOT.as_uri()))
+    def test_the_lines_build_the_first_program_at_the_commit_under_test(self):
+        if not is_in_history("HEAD"):
+            self.skipTest("this tree is no git checkout")
+        commit = self.call("git", "-C", ROOT, "rev-parse", "HEAD").strip()
+        pinned = self.cmake_lines.replace("GIT_TAG main", f"GIT_TAG {commit}")
+        self.check_first_program(pinned.replace("<repository-url>", ROOT.as_uri()))
+        self.assertEqual(self.call("git", "-C", "app/_deps/coterie-src", "rev-parse", "HEAD").strip(), commit)

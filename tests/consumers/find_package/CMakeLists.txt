@@ -2,7 +2,7 @@
 cmake_minimum_required(VERSION 3.25)
 project(consumer LANGUAGES CXX)
 
-find_package(coterie 0.1 CONFIG REQUIRED COMPONENTS asio boost_asio etcd fmt json sodium sqlite tls xxhash zookeeper)
+find_package(coterie CONFIG REQUIRED COMPONENTS asio boost_asio etcd fmt json sodium sqlite tls xxhash zookeeper)
 
 foreach(property IN ITEMS INTERFACE_COMPILE_OPTIONS INTERFACE_COMPILE_DEFINITIONS INTERFACE_LINK_LIBRARIES)
     get_target_property(leaked coterie::coterie ${property})
