@@ -114,17 +114,20 @@ if(TARGET coordinate_parts)
     coterie_add_module_tests(coordinate LIBRARIES coordinate_parts)
 endif()
 
-# ./dev check compat. The tool needs libclang and the history, so it is a target and no test.
+# ./dev check compat. The tool needs the history and every library, so it is a target and no test.
 set(compat ${CMAKE_COMMAND} -E env ${COTERIE_COMPILER_ENVIRONMENT} ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tools/compat.py
            --compiler ${CMAKE_CXX_COMPILER}
 )
+set(compat_flags -- -DASIO_STANDALONE -DASIO_HAS_CO_AWAIT ${httplib_CFLAGS} -isystem${COTERIE_PROTO_DIR})
 add_custom_target(
     compat_sources
-    COMMAND ${compat} -- ${httplib_CFLAGS}
-    COMMENT "The names, the types and the programs of each release"
+    COMMAND ${compat} ${compat_flags}
+    COMMENT "The golden files, and the programs of the newest release"
     USES_TERMINAL VERBATIM
 )
-add_custom_target(compat_full COMMAND ${compat} --full -- ${httplib_CFLAGS} USES_TERMINAL VERBATIM)
+add_custom_target(compat_alone COMMAND ${compat} --part programs --alone ${compat_flags} USES_TERMINAL VERBATIM)
+add_dependencies(compat_sources protos)
+add_dependencies(compat_alone protos)
 add_custom_target(compat)
 add_dependencies(compat compat_sources tests_of_compat)
 if(COTERIE_BUILD_EXAMPLES)
@@ -335,13 +338,22 @@ if(COTERIE_BUILD_EXAMPLES)
             coterie_add_test(examples.${name} examples ${transcript} ${script})
         endif()
     endforeach()
-    coterie_add_test(
-        examples.help examples ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/support/run_unittest.py
-        ${CMAKE_CURRENT_SOURCE_DIR}/examples/help_test.py
-    )
-    # It needs what the tests of compat/tools.cmake need: the folder of the programs, and those that were left out.
-    get_test_property(compat.tool_flags ENVIRONMENT environment)
-    set_tests_properties(examples.help PROPERTIES ENVIRONMENT "${environment}")
+    set(left_out)
+    file(GLOB programs RELATIVE ${PROJECT_SOURCE_DIR}/examples ${PROJECT_SOURCE_DIR}/examples/*)
+    foreach(program IN LISTS programs)
+        if(COTERIE_${program}_MISSING)
+            string(APPEND left_out " ${program}")
+        endif()
+    endforeach()
+    foreach(name IN ITEMS help command_lines)
+        coterie_add_test(
+            examples.${name} examples ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/support/run_unittest.py
+            ${CMAKE_CURRENT_SOURCE_DIR}/examples/${name}_test.py
+        )
+        set_property(
+            TEST examples.${name} PROPERTY ENVIRONMENT "COTERIE_EXAMPLES=${COTERIE_EXAMPLES_DIR}" "COTERIE_LEFT_OUT=${left_out}"
+        )
+    endforeach()
     coterie_module_needs(examples examples quickstart)
     if(COTERIE_INSTALL AND NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize=")
         coterie_add_test(

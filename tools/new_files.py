@@ -12,7 +12,7 @@ def git(root: pathlib.Path, *arguments: str) -> list[str]:
     """The fields that a git command prints with -z."""
     ran = subprocess.run(["git", "-C", str(root), *arguments], capture_output=True, text=True)
     if ran.returncode != 0:
-        sys.exit(f"git {' '.join(arguments)}: {ran.stderr.strip()}\nLinting needs a full clone.")
+        sys.exit(f"git {' '.join(arguments)}: {ran.stderr.strip()}\nThis check needs a full clone.")
     return [field for field in ran.stdout.split("\0") if field]
 
 

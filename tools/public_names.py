@@ -2,8 +2,7 @@
 """The public names of a tree of headers, as libclang reads them.
 
 A name is public if it lies in the namespace coterie, outside `detail`, and has public access. A class also has the
-members of its bases, and an alias has those of the class that it names. A function has one name for each number of
-arguments that it takes, such as `id::ulid::parse/1`.
+members of its bases. A function has one name for each number of arguments that it takes, such as `id::ulid::parse/1`.
 """
 
 import collections.abc
@@ -88,7 +87,7 @@ def used_declarations(using: cindex.Cursor) -> collections.abc.Iterator[cindex.C
         yield from declarations_of(cindex.conf.lib.clang_getOverloadedDecl(using.referenced, index))
 
 
-def members(scope: cindex.Cursor, aliases: int, derived: tuple[cindex.Cursor, ...] = ()) -> Names:
+def members(scope: cindex.Cursor, derived: tuple[cindex.Cursor, ...] = ()) -> Names:
     for child in scope.get_children():
         if child.kind == Kind.FRIEND_DECL:
             yield from (name for friend in child.get_children() if friend.kind in FUNCTIONS
@@ -98,30 +97,27 @@ def members(scope: cindex.Cursor, aliases: int, derived: tuple[cindex.Cursor, ..
         elif child.kind == Kind.CXX_BASE_SPECIFIER:
             base = named_class(child)
             if base is not None and base not in derived:
-                yield from members(base, aliases, (*derived, base))
+                yield from members(base, (*derived, base))
         else:
-            yield from declared(child, aliases)
+            yield from declared(child)
 
 
-def declared(cursor: cindex.Cursor, aliases: int) -> Names:
-    """What one declaration adds to its scope. `aliases` says through how many aliases to look."""
+def declared(cursor: cindex.Cursor) -> Names:
+    """What one declaration adds to its scope."""
     name = cursor.spelling
     if cursor.kind == Kind.USING_DECLARATION:
         for used in used_declarations(cursor):
-            yield from declared(used, aliases)
+            yield from declared(used)
     elif cursor.kind == Kind.USING_DIRECTIVE:
-        yield from members(list(cursor.get_children())[-1].referenced, aliases)
+        yield from members(list(cursor.get_children())[-1].referenced)
     elif cursor.kind in FUNCTIONS:
         yield from overloads(cursor)
     elif cursor.kind in CLASSES and cursor.is_definition():
         yield name
         if not cursor.location.is_in_system_header:
-            yield from (f"{name}::{member}" for member in members(cursor, max(aliases - 1, 0)))
+            yield from (f"{name}::{member}" for member in members(cursor))
     elif cursor.kind in ALIASES:
         yield name
-        target = named_class(cursor) if aliases else None
-        if target is not None:
-            yield from (f"{name}::{member}" for member in members(target, aliases - 1))
     elif cursor.kind in VALUES and name.isidentifier():
         yield name
 
@@ -158,14 +154,10 @@ def parse(include: pathlib.Path, flags: list[str]) -> cindex.TranslationUnit:
     return unit
 
 
-def names_in(unit: cindex.TranslationUnit, include: pathlib.Path, aliases: int = 1) -> dict[str, set[str]]:
+def names_in(unit: cindex.TranslationUnit, include: pathlib.Path) -> dict[str, set[str]]:
     """The names that each header below include/coterie declares, macros too."""
     library = include / "coterie"
     names = {path: set(MACRO.findall(path.read_text())) for path in sorted(library.rglob("*.hpp"))}
     for prefix, cursor in namespace_members(unit):
-        names[pathlib.Path(cursor.location.file.name)].update(prefix + name for name in declared(cursor, aliases))
+        names[pathlib.Path(cursor.location.file.name)].update(prefix + name for name in declared(cursor))
     return {path.relative_to(library).as_posix(): own for path, own in names.items()}
-
-
-def public_names(include: pathlib.Path, flags: list[str], aliases: int = 1) -> dict[str, set[str]]:
-    return names_in(parse(include, flags), include, aliases)

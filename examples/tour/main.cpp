@@ -101,11 +101,6 @@ constexpr chapter chapters[] = {
      .page = "docs/causality.md"},
 };
 
-// The partition was chapter 6 in the first release, and the only chapter that drew. Today's chapter 6 draws nothing, so
-// a command line with --chapter 6 and --diagram means the partition.
-constexpr std::size_t number_of_partition = 10;
-constexpr std::size_t first_number_of_partition = 6;
-
 constexpr std::size_t screen_width = 80;
 constexpr std::size_t label_width = 9;
 
@@ -254,11 +249,6 @@ int run(int argc, char** argv) {
         ->type_name("FILE")
         ->check(examples::writable_file());
     if (const auto status = examples::parse(app, argc, argv)) return *status;
-    if (!diagram.empty() && number == first_number_of_partition) {
-        fmt::print(stderr, "tour: --chapter {} with --diagram is deprecated; use --chapter {}\n",
-                   number, number_of_partition);
-        number = number_of_partition;
-    }
     if (!diagram.empty() && number != 0 && chapters[number - 1].diagram.empty())
         fmt::print(stderr, "tour: --diagram {}: not written, since chapter {} draws nothing\n",
                    examples::for_terminal(diagram), number);

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSL-1.0
 """Upgrades three nodes of kv from a release to today's build, one at a time and under load. No acknowledged write may
-be lost. The releases are those that have folders of kv in tests/data/releases; they are built from the git history.
+be lost. The releases are those of the changelog from 0.4.0 on; they are built from the git history.
 
 A stage ends only when every running node has acknowledged writes in it. While one node is down, a quorum needs both of
 the others, so an old and a new node must understand each other. With raft each node leads in each stage, and a snapshot
@@ -12,12 +12,18 @@ import collections
 import itertools
 import pathlib
 import random
+import sys
 import tempfile
 import unittest
 
 from kv_cluster import NAMES, Cluster, Unanswered, eventually
-from release_build import RELEASES, TODAY, build_release, is_in_history
+from release_build import ROOT, TODAY, build_release, is_in_history
 
+sys.path.append(str(ROOT / "tools"))
+
+import changelog  # noqa: E402
+
+OLDEST_PEER = "0.4.0"
 CLIENTS = 6
 WRITES_PER_STAGE = 40  # through each node
 # This is more than a leader keeps of its log. In memory that is 64 MiB since its snapshot, and 4 MiB before. With its
@@ -223,15 +229,14 @@ class Upgrade:
 
 
 class RollingUpgrade(unittest.TestCase):
-    def upgrade(self, engine, *options, archive=None):
-        """Upgrades from each release that has the archive, by default that of the engine."""
+    def upgrade(self, engine, *options):
         async def run(old, folder):
             async with Cluster(engine, folder, *options) as cluster:
                 await Upgrade(cluster, old).run()
 
-        releases = sorted(path.parent.name for path in RELEASES.glob(f"*/kv-{archive or engine}.tar.xz"))
-        self.assertTrue(releases, f"{RELEASES} names no release of kv")
-        for release in releases:
+        commits = dict(changelog.releases(ROOT))
+        versions = list(commits)
+        for release in map(commits.get, versions[:versions.index(OLDEST_PEER) + 1]):
             with self.subTest(release=release), tempfile.TemporaryDirectory(prefix="coterie_") as scratch:
                 if not is_in_history(release):
                     self.skipTest(f"the git history lacks {release}; run git fetch --unshallow")
@@ -241,7 +246,7 @@ class RollingUpgrade(unittest.TestCase):
         self.upgrade("raft")
 
     def test_raft_on_disk(self):
-        self.upgrade("raft", "--state-on-disk", archive="raft-on-disk")
+        self.upgrade("raft", "--state-on-disk")
 
     def test_dynamo(self):
         self.upgrade("dynamo")

@@ -24,7 +24,7 @@ from selenium.webdriver.common.by import By  # noqa: E402
 from selenium.webdriver.support.ui import WebDriverWait  # noqa: E402
 
 import headers  # noqa: E402
-from public_declarations import read_interface  # noqa: E402
+from public_declarations import headers_by_name  # noqa: E402
 from public_names import names_in, parse  # noqa: E402
 
 PAGES = sorted(SITE.rglob("*.html"))
@@ -179,7 +179,7 @@ class Files(unittest.TestCase):
     def test_the_reference_has_each_public_name_that_clang_finds(self):
         inventory = zlib.decompress((SITE / "objects.inv").read_bytes().split(b"\n", 4)[4]).decode()
         documented = set(re.findall(r"^(?:coterie::)?(\S+) c(?:pp)?:", re.sub("<.*?>", "", inventory), re.MULTILINE))
-        found = names_in(parsed_by_clang(), headers.INCLUDE, aliases=0)
+        found = names_in(parsed_by_clang(), headers.INCLUDE)
         names = {name.partition("/")[0] for header in headers.all_headers() if not headers.is_internal(header)
                  for name in found[header] if not WITHOUT_ENTRY.search(name)}
         self.assertGreater(len(names), 1000)
@@ -188,15 +188,15 @@ class Files(unittest.TestCase):
 
     def test_a_class_has_each_member_and_overload_that_clang_finds(self):
         """clang's list has the members of bases at every level, and those of the class behind an alias."""
-        declarations = read_interface(parsed_by_clang()).declarations
+        declarations = headers_by_name(parsed_by_clang())
         expected = collections.defaultdict(collections.Counter)
-        for name, overloads in declarations.items():
+        for name, declaring_headers in declarations.items():
             scope, _, member = name.rpartition("::")
             # A defaulted <=> declares == too.
             is_implicit = member == "operator==" and f"{scope}::operator<=>" in declarations
             if scope in declarations and not is_implicit and not MEMBER_WITHOUT_ENTRY.search(name):
-                for declaration in overloads:
-                    expected[declaration.header][name] += 1
+                for header in declaring_headers:
+                    expected[header][name] += 1
         self.assertEqual(expected["crdt/or_set.hpp"]["crdt::or_set::merge"], 2)
         self.assertEqual(expected["crdt/flag.hpp"]["crdt::ew_flag::operator<="], 1)
         self.assertEqual(expected["retry/token_bucket.hpp"]["retry::atomic_token_bucket::try_take"], 1)

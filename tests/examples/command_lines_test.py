@@ -1,13 +1,14 @@
 # SPDX-License-Identifier: BSL-1.0
-"""Command lines whose meaning differed between releases. Scripts that were written for any release must work."""
+"""Command lines of the tools that read or write files, and the ways to write a number."""
 
+import os
 import pathlib
 import subprocess
 import tempfile
 import unittest
 
-from release_build import RELEASES, TODAY
-
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+PROGRAMS = pathlib.Path(os.environ.get("COTERIE_EXAMPLES", ROOT / "build/test/examples/bin")).resolve()
 BAD_INPUT = 2
 
 
@@ -19,7 +20,7 @@ class ScriptTest(unittest.TestCase):
 
     def run_tool(self, line, status=0):
         program, *words = line.split()
-        done = subprocess.run([TODAY / program, *words], cwd=self.folder, capture_output=True, text=True,
+        done = subprocess.run([PROGRAMS / program, *words], cwd=self.folder, capture_output=True, text=True,
                               stdin=subprocess.DEVNULL, timeout=300)
         self.assertEqual(done.returncode, status, done.stderr)
         return done
@@ -37,25 +38,8 @@ class Mark(ScriptTest):
         self.assertEqual(len(ids), 3 * len(runs))
         self.assertEqual(ids, sorted(set(ids)))
 
-    def test_a_mark_of_6e15778_is_raised(self):
-        (self.folder / "w.mark").write_text("1700000000000\n")
-        first, second = self.mint("--mark w.mark"), self.mint("--mark w.mark")
-        self.assert_increasing(first, second)
-        discord_epoch = 1_420_070_400_000
-        self.assertGreater(int((self.folder / "w.mark").read_text()),
-                           discord_epoch + (int(second.stdout.split()[-1]) >> 22))
-
-    def test_the_marks_that_the_releases_wrote_are_raised(self):
-        marks = sorted(RELEASES.glob("*/values/*.mark"))
-        self.assertTrue(marks, f"{RELEASES} has no marks")
-        for mark in marks:
-            with self.subTest(release=mark.parents[1].name, file=mark.name):
-                (self.folder / "w.mark").write_bytes(mark.read_bytes())
-                self.assert_increasing(self.mint("--mark w.mark"))
-                self.assertGreater(int((self.folder / "w.mark").read_text()), int(mark.read_text()))
-
     def test_a_missing_mark_names_the_step(self):
-        """6e15778 made the file, and so took an unmounted volume for a new worker. That stays corrected."""
+        """If the tool made the file, it would take an unmounted volume for a new worker."""
         refused = self.mint("--mark w.mark", BAD_INPUT)
         self.assertEqual(refused.stderr, "id: --mark w.mark: no such file; --new-mark makes it\n")
         self.assertEqual((refused.stdout, self.files()), ("", []))
@@ -63,18 +47,9 @@ class Mark(ScriptTest):
 
 
 class Tour(ScriptTest):
-    def assert_partition_is_drawn(self):
-        self.assertIn("A partition down the middle", (self.folder / "drawn.svg").read_text())
-
-    def test_chapter_6_with_a_diagram_is_the_partition(self):
-        told = self.run_tool("tour --chapter 6 --diagram drawn.svg")
-        self.assertIn("Deterministic simulation: a network partition", told.stdout.splitlines()[0])
-        self.assertIn("use --chapter 10", told.stderr)
-        self.assert_partition_is_drawn()
-
     def test_the_whole_tour_draws_its_last_chapter_into_the_diagram(self):
         self.run_tool("tour --diagram drawn.svg")
-        self.assert_partition_is_drawn()
+        self.assertIn("A partition down the middle", (self.folder / "drawn.svg").read_text())
         self.assertEqual(self.files(), ["drawn.svg", "leader.svg"])
 
     def test_a_chapter_that_draws_nothing_takes_a_diagram(self):
@@ -99,7 +74,7 @@ class Quorum(ScriptTest):
         self.assertIn("zone 0 can read and write; zone 1 can neither read nor write", report)
         self.assertIn("in zone 1 a read takes 80 ms, a write 80 ms", report)
 
-    def test_a_table_of_delays_takes_a_column_as_in_b52dca7c(self):
+    def test_a_table_of_delays_takes_a_column(self):
         (self.folder / "table.csv").write_text("101,0.8\n102,2.5\n")
         line = "quorum staleness --trials 200 --delays table.csv"
         self.assertIn("--column", self.run_tool(line, BAD_INPUT).stderr)
@@ -107,7 +82,7 @@ class Quorum(ScriptTest):
 
 
 class Linearizable(ScriptTest):
-    def test_an_unknown_field_is_ignored_on_request_as_in_b52dca7c(self):
+    def test_an_unknown_field_is_ignored_on_request(self):
         history = "{:process 0 :type :invoke :f :read}\n{:process 0 :type :ok :f :read :result 9}\n"
         (self.folder / "read.edn").write_text(history)
         self.assertIn("--ignore-field result", self.run_tool("linearizable read.edn", BAD_INPUT).stderr)
@@ -115,7 +90,7 @@ class Linearizable(ScriptTest):
 
 
 class Numbers(ScriptTest):
-    def test_a_leading_zero_is_decimal_as_in_b52dca7c(self):
+    def test_a_leading_zero_is_decimal(self):
         minted = int(self.run_tool("id mint snowflake --layout twitter --worker 010").stdout)
         self.assertEqual(minted >> 12 & 1023, 10)
 
