@@ -31,20 +31,13 @@ option(COTERIE_TEST_AS_CXX20 "Compile the tests and the quickstart programs as C
 option(COTERIE_INSTALL "Add the headers, the CMake package and the tools to cmake --install" ON)
 option(COTERIE_FETCH_DEPS "Fetch the dependencies that are not installed" OFF)
 
-# The library: headers, and nothing that a consumer would inherit but the include path and C++23.
+# The library: headers, and nothing that a consumer would inherit but the include path and C++20.
 add_library(coterie INTERFACE)
 add_library(coterie::coterie ALIAS coterie)
 file(GLOB_RECURSE headers CONFIGURE_DEPENDS RELATIVE ${PROJECT_SOURCE_DIR}/include include/coterie/*.hpp)
 list(TRANSFORM headers PREPEND include/ OUTPUT_VARIABLE header_paths)
 target_sources(coterie INTERFACE FILE_SET HEADERS BASE_DIRS include FILES ${header_paths})
-target_compile_features(coterie INTERFACE cxx_std_23)
-
-# The same headers for C++20. Consumers of coterie::coterie may rely on its C++23, so this is a target of its own.
-add_library(coterie_cxx20 INTERFACE)
-add_library(coterie::cxx20 ALIAS coterie_cxx20)
-set_target_properties(coterie_cxx20 PROPERTIES EXPORT_NAME cxx20)
-target_include_directories(coterie_cxx20 INTERFACE $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>)
-target_compile_features(coterie_cxx20 INTERFACE cxx_std_20)
+target_compile_features(coterie INTERFACE cxx_std_20)
 
 include(cmake/dependencies.cmake)
 include(cmake/missing.cmake)

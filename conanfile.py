@@ -77,7 +77,7 @@ class Coterie(ConanFile):
         self.cpp_info.bindirs = []
         self.cpp_info.libdirs = []
         self.cpp_info.set_property("cmake_file_name", "coterie")
-        # This defines coterie::compiled and coterie::compiled_cxx20, which the consumer's build compiles.
+        # This defines coterie::compiled and coterie::compiled_cxx23, which the consumer's build compiles.
         self.cpp_info.set_property("cmake_build_modules", ["cmake/coterie-compiled.cmake"])
         self.cpp_info.components["headers"].set_property("cmake_target_name", "coterie::coterie")
         if self.options.with_asio:
@@ -112,8 +112,3 @@ class Coterie(ConanFile):
             if self.options.get_safe(f"with_{name}"):
                 self.cpp_info.components[name].set_property("cmake_target_name", f"coterie::{name}")
                 self.cpp_info.components[name].requires = ["headers", library]
-        # The profile chooses the standard, so the targets for C++20 are only other names.
-        for name in list(self.cpp_info.components):
-            twin = "cxx20" if name == "headers" else f"{name}_cxx20"
-            self.cpp_info.components[twin].set_property("cmake_target_name", f"coterie::{twin}")
-            self.cpp_info.components[twin].requires = [name]

@@ -5,7 +5,7 @@
 
 # coterie_add_component(<name> [THREADS] [INCLUDE <folder>] [DEFINE <macro>] [LINK <library>...])
 #
-# Defines coterie::<name>, which raises its consumers to C++23, and coterie::<name>_cxx20.
+# Defines coterie::<name>, which is coterie::coterie with that library.
 function(coterie_add_component name)
     cmake_parse_arguments(PARSE_ARGV 1 arg THREADS "" "INCLUDE;DEFINE;LINK")
     if(TARGET coterie::${name})
@@ -18,14 +18,10 @@ function(coterie_add_component name)
         endif()
         list(APPEND arg_LINK Threads::Threads)
     endif()
-    set(targets coterie::${name} coterie::${name}_cxx20)
-    set(modes coterie::coterie coterie::cxx20)
-    foreach(target mode IN ZIP_LISTS targets modes)
-        add_library(${target} INTERFACE IMPORTED GLOBAL)
-        target_include_directories(${target} SYSTEM INTERFACE ${arg_INCLUDE})
-        target_compile_definitions(${target} INTERFACE ${arg_DEFINE})
-        target_link_libraries(${target} INTERFACE ${mode} ${arg_LINK})
-    endforeach()
+    add_library(coterie::${name} INTERFACE IMPORTED GLOBAL)
+    target_include_directories(coterie::${name} SYSTEM INTERFACE ${arg_INCLUDE})
+    target_compile_definitions(coterie::${name} INTERFACE ${arg_DEFINE})
+    target_link_libraries(coterie::${name} INTERFACE coterie::coterie ${arg_LINK})
 endfunction()
 
 if(TARGET fmt::fmt)

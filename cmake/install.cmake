@@ -8,7 +8,6 @@ include(GNUInstallDirs)
 set(package_dir ${CMAKE_INSTALL_DATADIR}/cmake/coterie)
 
 install(TARGETS coterie EXPORT coterie-targets FILE_SET HEADERS COMPONENT headers)
-install(TARGETS coterie_cxx20 EXPORT coterie-targets INCLUDES DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
 install(EXPORT coterie-targets NAMESPACE coterie:: DESTINATION ${package_dir} COMPONENT headers)
 
 configure_package_config_file(cmake/coterie-config.cmake.in coterie-config.cmake INSTALL_DESTINATION ${package_dir})

@@ -43,7 +43,7 @@ if(TARGET coterie::protobuf)
     coterie_add_test(
         libraries.diagnostics libraries ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tools/diagnostics.py
         --compiler ${CMAKE_CXX_COMPILER} --folder ${CMAKE_CURRENT_SOURCE_DIR}/libraries/diagnostics
-        -- -std=c++${COTERIE_STANDARD} "-I$<JOIN:${folders},$<SEMICOLON>-I>" COMMAND_EXPAND_LISTS
+        -- -std=c++${CMAKE_CXX_STANDARD} "-I$<JOIN:${folders},$<SEMICOLON>-I>" COMMAND_EXPAND_LISTS
     )
 else()
     coterie_skip_library_test(libraries diagnostics coterie::protobuf)

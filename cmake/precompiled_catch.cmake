@@ -39,7 +39,7 @@ function(coterie_precompile_catch target)
     # both: the second time its include guard leaves nothing of it.
     add_custom_command(
         OUTPUT ${COTERIE_CATCH_PCH}
-        COMMAND ${CMAKE_CXX_COMPILER_LAUNCHER} ${CMAKE_CXX_COMPILER} ${flags} ${options} ${definitions} ${CMAKE_CXX${COTERIE_STANDARD}_STANDARD_COMPILE_OPTION} -w -Xclang
+        COMMAND ${CMAKE_CXX_COMPILER_LAUNCHER} ${CMAKE_CXX_COMPILER} ${flags} ${options} ${definitions} ${CMAKE_CXX${CMAKE_CXX_STANDARD}_STANDARD_COMPILE_OPTION} -w -Xclang
                 -fno-pch-timestamp -fpch-instantiate-templates ${common_headers}
                 -include ${CATCH_HEADER} -x c++-header ${CATCH_HEADER} -MD -MF ${COTERIE_CATCH_PCH}.d -o
                 ${COTERIE_CATCH_PCH} -c

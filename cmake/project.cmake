@@ -2,15 +2,12 @@
 #
 # What the project's own tests, examples and benchmarks share. Nothing of it reaches a consumer.
 
-# Each program takes its standard from coterie::coterie, also through coterie::compiled or a component.
-set(COTERIE_STANDARD 23)
+# coterie::compiled is then built in this standard too.
+set(CMAKE_CXX_STANDARD 23)
 if(COTERIE_TEST_AS_CXX20)
-    if(COTERIE_INSTALL)
-        message(FATAL_ERROR "COTERIE_TEST_AS_CXX20 changes the target coterie::coterie. Add -DCOTERIE_INSTALL=OFF")
-    endif()
-    set(COTERIE_STANDARD 20)
-    set_property(TARGET coterie PROPERTY INTERFACE_COMPILE_FEATURES cxx_std_20)
+    set(CMAKE_CXX_STANDARD 20)
 endif()
+set(CMAKE_CXX_STANDARD_REQUIRED ON)
 
 add_library(coterie_warnings INTERFACE)
 target_compile_options(

@@ -94,13 +94,11 @@ class Programs(unittest.TestCase):
                   *libraries.split())
         self.check_programs(self.folder / "programs")
 
-    def check_cmake(self, origin: str, target: str) -> None:
-        """No standard is set, so the targets must raise the programs to theirs and no further."""
-        suffix = "_cxx20" if target.endswith("cxx20") else ""
-        self.source.write_text(unit_of_programs(20 if suffix else 23))
-        libraries = f"coterie::{target};coterie::asio{suffix};coterie::httplib{suffix}"
-        self.call("cmake", "-S", ROOT / "tests/consumers/programs", "-B", "built", "-G", "Ninja", origin,
-                  f"-DSOURCE={self.source}", f"-DLIBRARIES={libraries}")
+    def check_cmake(self, origin: str, target: str, standard: int, *options: str) -> None:
+        """Unless an option sets a standard, the targets must raise the programs to theirs and no further."""
+        self.source.write_text(unit_of_programs(standard))
+        self.call("cmake", "-S", ROOT / "tests/consumers/programs", "-B", "built", "-G", "Ninja", origin, *options,
+                  f"-DSOURCE={self.source}", f"-DLIBRARIES=coterie::{target};coterie::asio;coterie::httplib")
         self.call("cmake", "--build", "built", "--parallel", "1")
         self.check_programs(self.folder / "built/programs")
 
@@ -125,15 +123,15 @@ class Programs(unittest.TestCase):
     def test_include_cxx23(self) -> None:
         self.check_include(23)
 
-    # A compiled target links the header-only target of its mode. So four cases try each mode by each way.
+    # A compiled target links the header-only one. So four cases try each mode by each way.
     def test_installed_cxx20(self) -> None:
-        self.check_cmake(self.installed(), "compiled_cxx20")
+        self.check_cmake(self.installed(), "compiled", 20)
 
     def test_installed_cxx23(self) -> None:
-        self.check_cmake(self.installed(), "coterie")
+        self.check_cmake(self.installed(), "compiled", 23, "-DCMAKE_CXX_STANDARD=23")
 
     def test_fetched_cxx20(self) -> None:
-        self.check_cmake(self.repository(), "cxx20")
+        self.check_cmake(self.repository(), "coterie", 20)
 
     def test_fetched_cxx23(self) -> None:
-        self.check_cmake(self.repository(), "compiled")
+        self.check_cmake(self.repository(), "compiled_cxx23", 23)

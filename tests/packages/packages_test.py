@@ -51,8 +51,8 @@ class Packages(unittest.TestCase):
     def copy_of_sources(self):
         return shutil.copytree(ROOT, self.folder / "coterie", ignore=shutil.ignore_patterns("build", ".git", "tests"))
 
-    def check_program(self, get_coterie, *options, target="coterie"):
-        mode = "!COTERIE_HAS_STD_EXPECTED" if target.endswith("cxx20") else "COTERIE_HAS_STD_EXPECTED"
+    def check_program(self, get_coterie, *options, target="coterie", standard=20):
+        mode = f"COTERIE_HAS_STD_EXPECTED == {int(standard == 23)}"
         (self.folder / "app").mkdir(exist_ok=True)
         (self.folder / "app/main.cpp").write_text(f"{SNIPPET.program.code}static_assert({mode});\n")
         (self.folder / "app/CMakeLists.txt").write_text(f"""
@@ -66,9 +66,9 @@ class Packages(unittest.TestCase):
         self.call("cmake", "--build", "built")
         self.assertEqual(self.call("built/app"), SNIPPET.expected)
 
-    def check_found_in(self, prefix, *options, targets=("coterie",)):
+    def check_found_in(self, prefix, *options, targets=("coterie",), standard=20):
         for target in targets:
-            self.check_program(FIND, *options, target=target)
+            self.check_program(FIND, *options, target=target, standard=standard)
         self.assertIn(f"coterie_DIR:PATH={prefix}", (self.folder / "built/CMakeCache.txt").read_text())
 
     def check_prefix(self, prefix):
@@ -109,7 +109,7 @@ class Packages(unittest.TestCase):
         self.call("cmake", "-S", ROOT, "-B", "build")
         prefix = self.folder / "prefix"
         self.assertNotIn("Not built", self.call("cmake", "--install", "build", "--prefix", prefix))
-        self.check_found_in(prefix, f"-DCMAKE_PREFIX_PATH={prefix}", targets=("cxx20",))
+        self.check_found_in(prefix, f"-DCMAKE_PREFIX_PATH={prefix}")
         asked_for_tools = self.call("cmake", "--install", "build", "--component", "tools", "--prefix", prefix)
         self.assertIn("Not built, so not installed: coterie-quorum", asked_for_tools)
 
@@ -143,11 +143,11 @@ class Packages(unittest.TestCase):
 
     @needs("conan")
     def test_conan(self):
-        self.check_conan(23, "coterie", "compiled")
+        self.check_conan(23, "coterie", "compiled_cxx23")
 
     @needs("conan")
     def test_conan_as_cxx20(self):
-        self.check_conan(20, "cxx20", "compiled_cxx20")
+        self.check_conan(20, "coterie", "compiled")
 
     def check_conan(self, standard, *targets):
         home = {"CONAN_HOME": str(self.folder / "home")}
@@ -157,7 +157,7 @@ class Packages(unittest.TestCase):
         self.call("conan", "install", f"--requires=coterie/{VERSION}", "-g", "CMakeDeps", "-g", "CMakeToolchain",
                   "--output-folder=conan", *settings, **home)
         self.check_found_in(self.folder / "conan", f"--toolchain={self.folder}/conan/conan_toolchain.cmake",
-                            "-DCMAKE_BUILD_TYPE=Release", targets=targets)
+                            "-DCMAKE_BUILD_TYPE=Release", targets=targets, standard=standard)
 
     def vcpkg_install(self, *arguments):
         roots = (f"--{name}-root={self.folder}/{name}" for name in ("x-buildtrees", "x-packages", "downloads"))
@@ -170,7 +170,7 @@ class Packages(unittest.TestCase):
         installed = self.folder / "installed"
         self.vcpkg_install("coterie")
         self.check_found_in(installed, f"--toolchain={os.environ['VCPKG_ROOT']}/scripts/buildsystems/vcpkg.cmake",
-                            f"-DVCPKG_INSTALLED_DIR={installed}", targets=("coterie", "cxx20", "compiled_cxx20"))
+                            f"-DVCPKG_INSTALLED_DIR={installed}", targets=("coterie", "compiled"))
 
     @needs("vcpkg")
     def test_vcpkg_resolves_the_features(self):
