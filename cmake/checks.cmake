@@ -24,15 +24,6 @@ foreach(library IN LISTS libraries)
 endforeach()
 get_target_property(warnings coterie_warnings INTERFACE_COMPILE_OPTIONS)
 
-# Forwarders only include their successors, and compat.py checks what they give.
-set(current)
-foreach(header IN LISTS header_paths)
-    file(STRINGS ${header} forwards REGEX "^COTERIE_DETAIL_DEPRECATED_HEADER")
-    if(NOT forwards)
-        list(APPEND current ${header})
-    endif()
-endforeach()
-
 # Only the adapters of libraries that throw may need exceptions and run-time type information.
 set(throwing "/adapt/(detail/)?(asio|host_thread|json|pqxx|retry_|retry/retry_parts|server_link|store_thread)")
 set(bare -fno-exceptions -fno-rtti)
@@ -55,8 +46,9 @@ if(CMAKE_CROSSCOMPILING)
     list(TRANSFORM rooms REPLACE "\\.hpp$" "")
     list(TRANSFORM rooms TOUPPER)
     list(TRANSFORM rooms PREPEND -DCOTERIE_WITH_)
-    list(FILTER current EXCLUDE REGEX "/(adapt/|sim/(explore|test|trial|detail/(fault_mix|run_watch|test_))|sim\\.hpp)")
-    coterie_compile_headers(wasm_headers "${current}" ${flags} ${bare})
+    set(wasm_headers ${header_paths})
+    list(FILTER wasm_headers EXCLUDE REGEX "/(adapt/|sim/(explore|test|trial|detail/(fault_mix|run_watch|test_))|sim\\.hpp)")
+    coterie_compile_headers(wasm_headers "${wasm_headers}" ${flags} ${bare})
     add_custom_target(
         single_header ALL
         COMMAND ${Python3_EXECUTABLE} ${tools}/amalgamate.py --output ${single}
@@ -101,7 +93,7 @@ endif()
 set(ordered ${header_paths})
 list(REMOVE_ITEM ordered include/coterie/adapt/error_code.hpp)
 list(APPEND ordered include/coterie/adapt/error_code.hpp)
-coterie_compile_headers(every_header "${ordered}" -DCOTERIE_NO_DEPRECATION_WARNINGS)
+coterie_compile_headers(every_header "${ordered}")
 set(twice ${PROJECT_BINARY_DIR}/generated/linked_twice)
 file(CONFIGURE OUTPUT ${twice}/main.cpp CONTENT "int main() {}\n")
 target_link_libraries(
@@ -122,15 +114,15 @@ target_link_libraries(
 )
 coterie_add_test(headers.linked_twice check headers_linked_twice)
 
-set(plain_headers ${current})
+set(plain_headers ${header_paths})
 list(FILTER plain_headers EXCLUDE REGEX ${throwing})
 coterie_compile_headers(plain_headers "${plain_headers}" ${flags} ${bare})
 
 # This target is never built. It puts each header into compile_commands.json, as a main file for clang-tidy.
-add_library(each_header OBJECT EXCLUDE_FROM_ALL ${current})
+add_library(each_header OBJECT EXCLUDE_FROM_ALL ${header_paths})
 target_link_libraries(each_header PRIVATE coterie::coterie)
 target_compile_options(each_header PRIVATE ${flags} ${warnings} -Wno-pragma-once-outside-header)
-set_source_files_properties(${current} PROPERTIES LANGUAGE CXX)
+set_source_files_properties(${header_paths} PROPERTIES LANGUAGE CXX)
 set_source_files_properties(${plain_headers} PROPERTIES COMPILE_OPTIONS "${bare}")
 
 # Most checks run on all headers in one unit. Version 22 skips the system headers, which take most of the time of version 19.
@@ -217,7 +209,7 @@ set(debug_mode ${CMAKE_CXX_COMPILER} ${flags} ${warnings} -Werror -D_GLIBCXX_DEB
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     foreach(standard IN ITEMS 20 23)
         coterie_add_check(
-            debug_containers.cxx${standard} ${debug_mode} -std=c++${standard} -DCOTERIE_NO_DEPRECATION_WARNINGS -fsyntax-only
+            debug_containers.cxx${standard} ${debug_mode} -std=c++${standard} -fsyntax-only
             ${PROJECT_BINARY_DIR}/generated/every_header.cpp
         )
     endforeach()

@@ -33,7 +33,7 @@ if(WIN32)
 endif()
 list(TRANSFORM headers REPLACE "(.+)" "#include <\\1>\n")
 list(JOIN headers "" includes)
-file(CONFIGURE OUTPUT every_header.cpp CONTENT "#define COTERIE_NO_DEPRECATION_WARNINGS\n${includes}")
+file(CONFIGURE OUTPUT every_header.cpp CONTENT "${includes}")
 add_library(every_header OBJECT ${CMAKE_CURRENT_BINARY_DIR}/every_header.cpp)
 
 add_library(support OBJECT support/main.cpp support/data.cpp support/json.cpp support/skip.cpp)

@@ -44,10 +44,10 @@ target_link_libraries(
 coterie_use_precompiled_catch(coterie_test_scenarios coterie_test_support)
 
 # Those of adapt/ depend on which headers are included, or in which order. The fuzzer includes source files of the example
-# kv. The last defines a macro for the library's headers.
+# kv.
 set_source_files_properties(
     adapt/error_code_test.cpp adapt/fmt_after_ranges_test.cpp adapt/fmt_before_ranges_test.cpp adapt/print_test.cpp
-    fuzz/kv_session_fuzz.cpp compat/old_calls_test.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON
+    fuzz/kv_session_fuzz.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON
 )
 # Each of these instantiates dozens of CRDTs. As one unit they would take 4 GB to compile.
 set_source_files_properties(

@@ -17,7 +17,7 @@ from comment_groups import Entry, grouped
 from doxygen_input import USED_FROM_BASE
 from doxygen_text import DETAIL_NAME, code, code_block, comment, indented, listing, template_head, without_details
 
-HIDDEN = re.compile(r"::detail\b|\bdetail::|COTERIE_DETAIL_|coterie_deprecated")
+HIDDEN = re.compile(r"::detail\b|\bdetail::|COTERIE_DETAIL_")
 PROTOCOL_TYPES = ("message", "record", "snapshot")
 DIRECTIVES = {"function": "function", "friend": "function", "variable": "var", "typedef": "type"}
 

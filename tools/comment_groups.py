@@ -60,8 +60,8 @@ def speaks_for(first: Entry, entry: Entry, words_of: WordsOf) -> bool:
         return False
     if first.directive != "cpp:function" or entry.directive != "cpp:function":
         return False
-    # Two constructors have the same name whatever they do, and an attribute deprecates one declaration only.
-    if first.is_special or entry.is_special or entry.signature.endswith("=delete") or "Deprecated:" in comment:
+    # Two constructors have the same name whatever they do.
+    if first.is_special or entry.is_special or entry.signature.endswith("=delete"):
         return False
     if entry.name == first.name or (first.name, entry.name) in PAIRS or explains(comment, entry.name):
         return True

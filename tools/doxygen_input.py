@@ -10,13 +10,6 @@ PARTS = re.compile(r"(?P<block>(?:^(?P<indent> *)///  +\S.*\n(?: *///\n(?= */// 
                    r"|(?:^ */// - .*\n(?: *///   .*\n)*|(?! *///  ).*\n)+", re.MULTILINE)
 ABOVE_A_FUNCTION = re.compile(r"^(?:///.*\n)+(?!///|(?:template .*\n)?(?:concept|class|struct) )", re.MULTILINE)
 MARKUP = re.compile(r"(?P<kept>`[^`]*`|///<|\\copydoc .*|\\file$)|[<>&#%@\\\"]|--|::", re.MULTILINE)
-WRAPPED_ADVICE = re.compile(r'COTERIE_DETAIL_DEPRECATED\((?:\n *".*")+\)')
-# The macro stands between a function and its comment, and declares an overload for temporaries.
-POINTS_INSIDE = re.compile(r"(?P<comment>(?:^ *///.*\n)*) +COTERIE_DETAIL_POINTS_INSIDE\((?P<name>\w+), "
-                           r"(?P<parameters>\(.*?\)), .*\n", re.MULTILINE)
-FOR_TEMPORARIES = r"""    /// The same for a temporary. The result is valid until the end of the full expression.
-    template <class = void> auto \g<name>\g<parameters> &&;
-\g<comment>"""
 # A member such as `using base::name;` becomes an alias `name` of this type.
 USED_FROM_BASE = "COTERIE_DETAIL_USED_FROM_BASE"
 
@@ -31,9 +24,6 @@ def marked_up(part: re.Match[str]) -> str:
 def for_doxygen(text: str) -> str:
     """The header with its opening comment as that of the file, and without what Doxygen misreads."""
     text = ESSAY.sub(lambda essay: "/// \\file\n" + re.sub(r"(?m)^//", "///", essay[0]), text, count=1)
-    text = WRAPPED_ADVICE.sub(lambda advice: re.sub(r'"\n *"|\n *', "", advice[0]), text)
-    text = re.sub(r'(?m)^( *)COTERIE_DETAIL_DEPRECATED\("(.*)"\)$', r"\1/// Deprecated: \2", text)
-    text = POINTS_INSIDE.sub(FOR_TEMPORARIES, text)
     # Doxygen skips a template that is only declared, such as `codec`.
     text = re.sub(r"(?m)^(///.*\ntemplate <.*>\n(?:struct|class) \w+);$", r"\1 {};", text)
     # These macros only choose how the library is compiled.

@@ -7,7 +7,7 @@ from xml.etree.ElementTree import Element
 
 DETAIL_NAME = re.compile(r"(?:typename )?(?:\w*::)*detail::[\w:]+")
 LABEL = re.compile(r"(?:^|(?<=\. ))(Requires|Returns|Errors|Complexity|Memory|Thread safety|Guarantees|Loses|Sources?|"
-                   r"To do|Deprecated):")
+                   r"To do):")
 ABOUT_DETAILS = re.compile(r"(?:^|(?<=\. ))(?:(?!\. ).)*\b(?:detail\\?::|detail/|impl/).*?(?:\.(?: |$)|$)",
                            re.MULTILINE)
 

@@ -8,7 +8,7 @@ Layers: no cycle, and only public headers include impl/. The header of a module:
 same in version.hpp, the vcpkg port, the files of Meson and Bazel, and the changelog.
 docs/architecture.md: the table that ROOMS is.
 Each duration option: a check in the tests that gives it no_limit.
-The examples: no internal header but those of FROZEN_BY_EXAMPLES.
+The quickstart programs: no internal header.
 """
 
 import argparse
@@ -62,15 +62,6 @@ WITHOUT_TEXT = {
     "retry/replay_window.hpp", "sim/script_error.hpp",
 }
 
-# The examples of each release must keep compiling, so an internal header that they include can no longer change freely.
-# Released examples include these. Never add one.
-FROZEN_BY_EXAMPLES = {
-    "adapt/detail/asio/sockets.hpp", "adapt/detail/etcd/http_address.hpp", "adapt/detail/names/address_text.hpp",
-    "adapt/detail/names/name_resolver.hpp", "adapt/detail/posix/descriptor.hpp", "core/detail/bits.hpp",
-    "core/detail/copy_on_write.hpp", "core/detail/count_leading.hpp", "core/detail/record_frame.hpp",
-    "core/detail/utf8.hpp",
-}
-
 
 def room_of(header):
     """The room of a header; of what lies in none, such as coterie.hpp and check.hpp, the empty string."""
@@ -83,14 +74,12 @@ def may_include(room, other):
         {room_of(other), other} & set(ROOMS[room].split()))
 
 
-def check_includes(header, apart, forwarders):
+def check_includes(header, apart):
     room = room_of(header) or (header.removesuffix(".hpp") if header.removesuffix(".hpp") in ROOMS else "")
     for included in headers.includes(header):
         if included.startswith("coterie/"):
             other = included.removeprefix("coterie/")
-            if other in forwarders:
-                yield f"includes <{included}>, which is deprecated"
-            elif room and not may_include(room, other):
+            if room and not may_include(room, other):
                 yield f"includes <{included}>, which {room}/ may not use: see ROOMS in tools/header_rules.py"
             elif "/impl/" in other and (headers.is_internal(header) or room_of(other) != room):
                 yield f"includes <{included}>, which only a public header of that module may"
@@ -170,13 +159,13 @@ PLATFORM_MACRO = re.compile(r"\b(?:near|far|small|interface|slots|signals|emit|f
                             r"|\b(?:check|verify|require)(?=\()")
 
 
-def check_header(header, apart, forwarders):
+def check_header(header, apart):
     """Yields what is wrong with one header."""
     text = (headers.LIBRARY / header).read_text()
     lines = text.splitlines()
     if lines[:2] != ["// SPDX-License-Identifier: BSL-1.0", "#pragma once"]:
         yield "does not start with the SPDX line and #pragma once"
-    yield from check_includes(header, apart, forwarders)
+    yield from check_includes(header, apart)
     for name in sorted(set(PLATFORM_MACRO.findall(re.sub(r'"(?:\\.|[^"\\\n])*"|//.*', "", text)))):
         yield f"uses the name {name}, which is a macro on some platform"
     if header != "version.hpp" and "core/detail/platform.hpp" not in headers.reached_from(header):
@@ -267,16 +256,12 @@ def check_duration_options(names):
                     yield f"{header} has {struct}::{field}, which tests/adapt/no_limit_test.cpp does not list"
 
 
-def check_examples(root: pathlib.Path) -> list[str]:
-    """The includes by which an example would freeze one more internal header."""
-    problems = []
-    for path in sorted(root.glob("examples/**/*.[ch]pp")):
-        for included in headers.INCLUDE_LINE.findall(path.read_text()):
-            header = included.partition("coterie/")[2]
-            if headers.is_internal(header) and header not in FROZEN_BY_EXAMPLES:
-                problems.append(f"{path.relative_to(root)} includes <{included}>, which is internal. A release would "
-                                "freeze its names: use a public header, or put the code into the example")
-    return problems
+def check_quickstart(root: pathlib.Path) -> list[str]:
+    """The internal headers that users would copy with a quickstart program."""
+    return [f"{path.relative_to(root)} includes <{included}>, which is internal"
+            for path in sorted(root.glob("examples/quickstart/*.cpp"))
+            for included in headers.INCLUDE_LINE.findall(path.read_text())
+            if headers.is_internal(included.partition("coterie/")[2])]
 
 
 def main():
@@ -286,15 +271,14 @@ def main():
 
     names = headers.all_headers()
     apart = set(names) - headers.reached_from("coterie.hpp")
-    forwarders = headers.forwarders()
-    problems = [f"{header} {problem}" for header in names for problem in check_header(header, apart, forwarders)]
+    problems = [f"{header} {problem}" for header in names for problem in check_header(header, apart)]
     problems += check_umbrellas(set(names))
     problems += check_texts(set(names))
     problems += check_compiled(set(names))
     problems += check_duration_options(names)
     problems += check_architecture()
     problems += check_version()
-    problems += check_examples(headers.ROOT)
+    problems += check_quickstart(headers.ROOT)
     for problem in problems:
         print(f"error: {problem}")
     print(f"{len(names)} headers, {len(problems)} problems")

@@ -11,15 +11,9 @@ LIBRARY = INCLUDE / "coterie"
 INCLUDE_LINE = re.compile(r'^\s*#\s*include\s+[<"]([^>"]+)[>"]', re.MULTILINE)
 
 
-def forwarders():
-    """The deprecated paths, which only include their successors. compat.py checks what they give."""
-    return sorted(path.relative_to(LIBRARY).as_posix() for path in LIBRARY.rglob("*.hpp")
-                  if "\nCOTERIE_DETAIL_DEPRECATED_HEADER(" in path.read_text())
-
-
 def all_headers():
-    """The headers but the forwarders, as paths below include/coterie ("core/error.hpp")."""
-    return sorted({path.relative_to(LIBRARY).as_posix() for path in LIBRARY.rglob("*.hpp")} - set(forwarders()))
+    """The headers, as paths below include/coterie ("core/error.hpp")."""
+    return sorted(path.relative_to(LIBRARY).as_posix() for path in LIBRARY.rglob("*.hpp"))
 
 
 def includes(header):

@@ -28,7 +28,6 @@
 #include <coterie/sim/node_clock.hpp>
 #include <coterie/sim/parse_fault_script.hpp>
 #include <coterie/sim/permanent_faults.hpp>
-#include <coterie/sim/protocol_host.hpp>
 #include <coterie/sim/scenario_setup.hpp>
 #include <coterie/sim/script_error.hpp>
 #include <coterie/sim/shrink.hpp>

@@ -152,7 +152,6 @@ TEST_CASE("each duration option takes no_limit and refuses an overflowed maximum
                    replication::leader_follower_options{.answer_timeout = no_limit});
     CHECK_NO_LIMIT(answer_timeout, replication::leader_follower_options{});
     CHECK_NO_LIMIT(timeout, replication::reconcile_options{});
-    CHECK_NO_LIMIT(catch_up_time, replication::replicator_options{});
     CHECK_NO_LIMIT(relay_delay, replication::replicator_options{});
 
     CHECK_NO_LIMIT(patience, coordination::client_options{.servers = {"s"}});

@@ -24,7 +24,7 @@ using counts = crdt::or_map<std::uint8_t, crdt::g_counter<>>;
 using counting_replica = replication::replicator<counts>;
 
 counting_replica recovered_from(std::span<const std::byte> record) {
-    counting_replica replica({.peers = {"b", "c"}, .catch_up_time = {}});
+    counting_replica replica({.peers = {"b", "c"}});
     replica.run_on({.boot = 1, .node = "a", .has_storage = true});
     if (!replica.replay(1, {{record.begin(), record.end()}}).has_value())
         fuzz::demand(replica.state().context().empty());

@@ -209,8 +209,6 @@ TEST_CASE("each option of a replicator works alone, or is refused by name") {
     SET_ALONE(good, is_durable) = false;
     SET_ALONE(good, takes_over) = false;
     SET_ALONE(good, counts_memory) = true;
-    SET_ALONE(good, catch_up_time) = {};
-    SET_ALONE(good, catch_up_time) = test::no_time_limit;
     SET_ALONE(good, relay_delay) = {};
     SET_ALONE(good, relay_delay) = test::no_time_limit;
     SET_ALONE(good, snapshot_after_bytes) = 0;
@@ -232,7 +230,6 @@ TEST_CASE("each option of a replicator works alone, or is refused by name") {
 
     test::option_rows<options> bad;
     SET_ALONE(bad, peers) = {""};
-    SET_ALONE(bad, catch_up_time) = std::chrono::nanoseconds(-1);
     SET_ALONE(bad, relay_delay) = std::chrono::nanoseconds(-1);
     SET_ALONE(bad, exchange.max_deltas) = 0;
     test::check_aborts(bad, [](const options& chosen) { (void)shop_cluster::protocol(chosen); });

@@ -3,19 +3,15 @@
 // A test may call a node while it is paused or suspended. Nothing that the call asks for is lost, and nothing leaves the
 // node before the resume.
 #include <chrono>
-#include <optional>
-#include <span>
 #include <vector>
 
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/file_system.hpp>
-#include <coterie/core/protocol.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/sim/network.hpp>
 #include <coterie/sim/node.hpp>
-#include <coterie/sim/protocol_host.hpp>
 #include <coterie/sim/task.hpp>
 #include <coterie/sim/world.hpp>
 #include <coterie/trace/node_id.hpp>
@@ -53,35 +49,6 @@ sim::task<> send_after_timeout(halted_pair& nodes) {
     const auto message = co_await nodes.net.receive(nodes.node(), std::chrono::seconds(1));
     if (!message.has_value()) nodes.net.send(nodes.node(), halted_pair::peer, 1);
 }
-
-/// Stores a number, sends it to the peer, and sends the next one at its deadline.
-struct storing_sender {
-    using address = trace::node_id;
-    using message = int;
-    using event = int;
-    using record = int;
-    using error = int;
-    using output = protocol_output<address, message, event, record>;
-
-    void begin(steady_time now, output& out) {
-        out.records.push_back({.token = 1, .record = 1});
-        out.messages.push_back({.to = halted_pair::peer, .message = 1});
-        due = now + std::chrono::seconds(10);
-    }
-    static void start(steady_time /*now*/, output& /*out*/) {}
-    static coterie::expected<void, error> receive(address /*from*/, message /*m*/,
-                                                  steady_time /*now*/, output& /*out*/) {
-        return {};
-    }
-    void tick(steady_time /*now*/, output& out) {
-        out.messages.push_back({.to = halted_pair::peer, .message = 2});
-        due.reset();
-    }
-    static void persisted(persist_token /*token*/, steady_time /*now*/, output& /*out*/) {}
-    [[nodiscard]] std::optional<steady_time> next_deadline() const { return due; }
-
-    std::optional<steady_time> due;
-};
 
 }  // namespace
 
@@ -186,22 +153,4 @@ TEST_CASE("a task that begins on a paused node goes on after the resume") {
     nodes.world.run_for(std::chrono::seconds(5));
     CHECK(task.done());
     CHECK(nodes.got == std::vector{1});
-}
-
-TEST_CASE("a call of a paused protocol_host stores, sends and ticks after the resume") {
-    using sender_host = sim::protocol_host<storing_sender>;
-    sim::journal<int> journal;
-    halted_pair nodes;
-    const auto make = [](sim::node&, std::span<const int>) { return storing_sender(); };
-    const auto id = nodes.world.add<sender_host>("sender", nodes.net, journal, make);
-    nodes.world.pause(id);
-    nodes.world.program<sender_host>(id)->call(
-        [](storing_sender& sender, steady_time now, auto& out) { sender.begin(now, out); });
-    nodes.world.run_for(std::chrono::seconds(5));
-    CHECK(journal.synced() == 0);
-    CHECK(nodes.got.empty());
-    nodes.world.resume(id);
-    nodes.world.run_for(std::chrono::seconds(10));
-    CHECK(journal.synced() == 1);
-    CHECK(nodes.got == std::vector{1, 2});
 }

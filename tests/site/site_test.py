@@ -73,8 +73,7 @@ GROUPS = {
         ("propose propose", "Appends commands"),
         ("run_on start receive tick next_deadline restore replay persisted stream_changed met", "The functions of")],
     "quorum/nrw.hpp": [("read_availability write_availability availability", "Returns the same, if node i")],
-    "crdt/basic_anti_entropy.hpp": [("status", "Returns the state of the replica"),
-                                    ("buffered", "Deprecated: use status")],
+    "crdt/basic_anti_entropy.hpp": [("status", "Returns the state of the replica")],
     "replication/epoch_log.hpp": [
         ("epoch_at", "Returns the epoch of an entry, also of one that is gone. "
                      "It is 0 if the epoch is not remembered, and for index 0.")],
@@ -94,7 +93,7 @@ READ_GROUPS = """
 
 @functools.cache
 def parsed_by_clang():
-    return parse(headers.INCLUDE, ["-std=c++23", "-DCOTERIE_NO_DEPRECATION_WARNINGS"])
+    return parse(headers.INCLUDE, ["-std=c++23"])
 
 
 def declared_on(header):
@@ -184,7 +183,7 @@ class Files(unittest.TestCase):
                  for name in found[header] if not WITHOUT_ENTRY.search(name)}
         self.assertGreater(len(names), 1000)
         self.assertEqual(sorted(names - documented), [])
-        self.assertEqual(documented & {"crdt::or_map::lent_value", "sim::verdict"}, set())  # private, and deprecated
+        self.assertNotIn("crdt::or_map::lent_value", documented)  # It is private.
 
     def test_a_class_has_each_member_and_overload_that_clang_finds(self):
         """clang's list has the members of bases at every level, and those of the class behind an alias."""

@@ -65,11 +65,10 @@ class CommentGroups(unittest.TestCase):
         self.assertEqual(names(entry("at", "Returns one."), entry("at", run=2)), "at | at")
         self.assertEqual(names(entry("at", "Returns one."), entry("at", file="b.hpp")), "at | at")
 
-    def test_special_deleted_and_deprecated_functions_share_nothing(self):
+    def test_special_and_deleted_functions_share_nothing(self):
         self.assertEqual(names(entry("set", "Makes an empty set.", is_special=True), entry("set", is_special=True)),
                          "set | set")
         self.assertEqual(names(entry("at", "Returns one."), entry("at", signature="void at()=delete")), "at | at")
-        self.assertEqual(below("**Deprecated:** use find.", "at", "at"), "at | at")
 
     def test_variables_and_aliases_borrow_nothing(self):
         for directive in "cpp:var", "cpp:type":

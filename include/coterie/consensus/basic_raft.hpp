@@ -27,7 +27,6 @@
 #include <coterie/consensus/raft_mistake.hpp>
 #include <coterie/consensus/raft_options.hpp>
 #include <coterie/consensus/raft_output.hpp>
-#include <coterie/core/callback.hpp>  // IWYU pragma: keep (programs may rely on it)
 #include <coterie/core/clock.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/host_traits.hpp>

@@ -15,7 +15,6 @@
 #include <coterie/consensus/replicated_calls.hpp>  // IWYU pragma: export
 #include <coterie/core/call_error.hpp>
 #include <coterie/core/callback.hpp>
-#include <coterie/core/detail/deprecated.hpp>
 #include <coterie/core/expected.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
@@ -59,14 +58,14 @@ public:
 
     /// Reads the state linearizably: it has every command that was acknowledged before this call, on any node.
     ///
+    /// Requires: the machine is no `stored_machine`, because the library cannot check what the callback reads from a store.
     /// Errors: no_leader, as during an election or in a minority; busy; unreadable; storage_failed; node_stopped.
-    void read(callback<void(read_result)> done) { read_pointer(std::move(done)); }
-    /// The same for a `stored_machine`. The library cannot check what the callback reads from the store.
-    COTERIE_DETAIL_DEPRECATED("A damaged row looks missing here. Use read(query, timeout, done).")
-    void read(callback<void(read_result)> done)
-        requires detail::reads_store<Machine>
-    {
-        read_pointer(std::move(done));
+    void read(callback<void(read_result)> done) {
+        static_assert(!detail::reads_store<Machine>,
+                      "A damaged row would look missing here. Use read(query, timeout, done).");
+        const auto address_of = [](const Machine& state) { return &state; };
+        request(detail::read_call<Machine, decltype(address_of)>(address_of, false),
+                std::move(done), raft_errc::node_stopped, raft_errc::node_stopped);
     }
 
     /// Begins a backup, and gets its first part. Requires: consensus/backup.hpp is included. Errors: see
@@ -81,12 +80,6 @@ public:
 private:
     friend Hosted;
     replicated_requests() = default;
-
-    void read_pointer(callback<void(read_result)> done) {
-        const auto address_of = [](const Machine& state) { return &state; };
-        request(detail::read_call<Machine, decltype(address_of)>(address_of, false),
-                std::move(done), raft_errc::node_stopped, raft_errc::node_stopped);
-    }
 
     /// Makes a call whose callback gets only the cause of an error. The last two are for errors that have none.
     template <class Call, class Result, class Cause>

@@ -7,11 +7,8 @@
 #include <string>
 #include <vector>
 
-// Programs of earlier releases get the options and the session through this header.
-#include <coterie/coordination/client_options.hpp>  // IWYU pragma: keep
 #include <coterie/coordination/fencing_token.hpp>
 #include <coterie/coordination/request.hpp>
-#include <coterie/coordination/session.hpp>  // IWYU pragma: keep
 #include <coterie/coordination/transaction.hpp>
 #include <coterie/core/clock.hpp>
 

@@ -15,7 +15,6 @@
 #include <string>
 #include <vector>
 
-#include <coterie/core/detail/deprecated.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/text.hpp>  // IWYU pragma: export
 
@@ -37,8 +36,6 @@ enum class file_errc : std::uint8_t {
     /// The disk failed. The result of a write or sync is unknown. To do: reopen the file, and check the
     /// disk.
     io_error,
-    /// Deprecated: the name of no_space in sim::disk_errc.
-    full COTERIE_DETAIL_DEPRECATED("use no_space") = no_space,
 };
 
 [[nodiscard]] constexpr const char* describe(file_errc code) noexcept {

@@ -57,38 +57,7 @@ struct outgoing_event {
     Event event;
     persist_token after = 0;  ///< what must be durable before the application hears of it
 
-    /// Returns the event, for drivers that were written for 0.1.0.
-    operator const Event&() const noexcept { return event; }  // NOLINT(google-explicit-constructor)
-
     friend bool operator==(const outgoing_event&, const outgoing_event&) = default;
-};
-
-/// The events of an output: a vector that also takes a bare event, which waits for no record.
-template <class Event>
-struct event_list : std::vector<outgoing_event<Event>> {
-    using vector = std::vector<outgoing_event<Event>>;
-    using vector::push_back;
-    using vector::vector;
-
-    event_list() = default;
-    event_list(vector events) : vector(std::move(events)) {}  // NOLINT(google-explicit-constructor)
-
-    /// Appends an event with `after` 0.
-    template <std::convertible_to<Event> E = Event>
-        requires(!std::same_as<std::remove_cvref_t<E>, outgoing_event<Event>>)
-    void push_back(E&& event) {
-        vector::push_back(outgoing_event<Event>{static_cast<Event>(std::forward<E>(event))});
-    }
-
-    /// Appends what the arguments make: an outgoing_event if they can, or else a bare event.
-    template <class... Arguments>
-    outgoing_event<Event>& emplace_back(Arguments&&... arguments) {
-        if constexpr (std::is_constructible_v<outgoing_event<Event>, Arguments...>) {
-            return vector::emplace_back(std::forward<Arguments>(arguments)...);
-        } else {
-            return vector::emplace_back(Event(std::forward<Arguments>(arguments)...));
-        }
-    }
 };
 
 /// A record that the protocol wants to write to stable storage.
@@ -129,7 +98,7 @@ struct protocol_output {
     std::optional<snapshot_request<Snapshot>> snapshot;  ///< asked for after `records`
     std::vector<peer_address> addresses;  ///< for a host that does not know them; before `messages`
     std::vector<outgoing<Address, Message>> messages;
-    event_list<Event> events;
+    std::vector<outgoing_event<Event>> events;
 
     /// Empties the output.
     void clear() noexcept {
@@ -146,7 +115,7 @@ template <class Address, class Message, class Event>
 struct protocol_output<Address, Message, Event, void, void> {
     std::vector<peer_address> addresses;  ///< for a host that does not know them; before `messages`
     std::vector<outgoing<Address, Message>> messages;
-    event_list<Event> events;
+    std::vector<outgoing_event<Event>> events;
 
     /// Empties the output.
     void clear() noexcept {

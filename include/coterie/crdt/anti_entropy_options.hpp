@@ -14,8 +14,6 @@ namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
 /// Options of anti_entropy: the interval, the size of the buffer, and the sizes of messages.
 struct anti_entropy_options {
-    /// Deprecated: only the constructor that takes the options first reads it.
-    std::uint64_t session = 0;
     /// How long changes from peers are collected before they go on. A peer that does not answer for this time is
     /// asked what it has. Requires: > 0.
     std::chrono::nanoseconds interval = std::chrono::milliseconds(100);

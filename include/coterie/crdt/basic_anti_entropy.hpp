@@ -16,7 +16,6 @@
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/counted_scope.hpp>
-#include <coterie/core/detail/deprecated.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/host_traits.hpp>
 #include <coterie/core/peer_wait.hpp>
@@ -64,10 +63,6 @@ public:
         COTERIE_DETAIL_REQUIRE_VALID(options);
         for (auto& p : peers) add_peer(std::move(p));
     }
-    COTERIE_DETAIL_DEPRECATED("pass the session first")
-    anti_entropy(const anti_entropy_options& options, std::vector<Address> peers,
-                 State state = State())
-        : anti_entropy(options.session, std::move(peers), std::move(state), options) {}
 
     /// Returns the value of this replica.
     [[nodiscard]] const State& state() const noexcept { return exchange_.state(); }
@@ -119,10 +114,6 @@ public:
 
     /// Returns the state of the replica, for monitoring. Complexity: linear in the number of peers.
     [[nodiscard]] anti_entropy_status status() const noexcept { return exchange_.status(); }
-    COTERIE_DETAIL_DEPRECATED("use status().buffered")
-    [[nodiscard]] std::size_t buffered() const noexcept {
-        return static_cast<std::size_t>(status().buffered);
-    }
 
     /// Holds the state back until a peer has responded. Only then does a host know that the peer reads version 2 of the
     /// messages, which names the type.

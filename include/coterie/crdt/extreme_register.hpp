@@ -22,7 +22,6 @@
 #include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/detail/assigns_whole.hpp>
-#include <coterie/crdt/detail/temporary.hpp>
 #include <coterie/crdt/detail/total_order.hpp>
 #include <coterie/crdt/wire_type.hpp>
 
@@ -52,7 +51,6 @@ public:
 
     /// Returns a pointer to the best value, or null before the first assignment. It is valid until the register changes
     /// or ends.
-    COTERIE_DETAIL_POINTS_INSIDE(value, (), ())
     [[nodiscard]] const T* value() const noexcept { return best_.has_value() ? &*best_ : nullptr; }
 
     /// The least upper bound: the better of the two.

@@ -31,7 +31,6 @@
 #include <coterie/crdt/detail/journal.hpp>
 #include <coterie/crdt/detail/next_timestamp.hpp>
 #include <coterie/crdt/detail/sorted_rows.hpp>
-#include <coterie/crdt/detail/temporary.hpp>
 #include <coterie/crdt/detail/total_order.hpp>
 #include <coterie/crdt/lattice.hpp>
 #include <coterie/crdt/wire_type.hpp>
@@ -101,7 +100,6 @@ public:
     }
 
     /// Returns a pointer to the value of a key, or null. It is valid until the map changes or ends.
-    COTERIE_DETAIL_POINTS_INSIDE(find, (const Key& key), (key))
     [[nodiscard]] const Value* find(const Key& key) const {
         const held_row* const found = rows_.find(key);
         return found != nullptr ? value_of(*found) : nullptr;

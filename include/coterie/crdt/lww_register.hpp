@@ -31,7 +31,6 @@
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/detail/assigns_whole.hpp>
 #include <coterie/crdt/detail/next_timestamp.hpp>
-#include <coterie/crdt/detail/temporary.hpp>
 #include <coterie/crdt/detail/total_order.hpp>
 #include <coterie/crdt/lattice.hpp>
 #include <coterie/crdt/wire_type.hpp>
@@ -76,13 +75,10 @@ public:
 
     /// Returns a pointer to the value, or null before the first assignment. As a bool it says only whether there is a
     /// value, so prefer `value_or`. This pointer and the next two are valid until the register changes or ends.
-    COTERIE_DETAIL_POINTS_INSIDE(value, (), ())
     [[nodiscard]] const T* value() const noexcept { return part<2>(); }
     /// Returns the timestamp of the assignment, or null.
-    COTERIE_DETAIL_POINTS_INSIDE(timestamp, (), ())
     [[nodiscard]] const Timestamp* timestamp() const noexcept { return part<0>(); }
     /// Returns the replica that made the assignment, or null.
-    COTERIE_DETAIL_POINTS_INSIDE(writer, (), ())
     [[nodiscard]] const Replica* writer() const noexcept { return part<1>(); }
 
     /// Takes the later assignment of both states.

@@ -93,11 +93,9 @@ public:
     expected<std::uint64_t, crdt::crdt_errc> update(Change&& change, const update_options& options,
                                                     steady_time now, output& out);
     /// Acknowledges an update once it is durable here, however many replicas it has asked for.
-    void stop_waiting(std::uint64_t number, output& out) { abandon_update(number, out); }
-    /// The same. Returns: if the update was waiting for peers, a text that says how many have it on disk and in memory.
+    ///
+    /// Returns: if the update was waiting for peers, a text that says how many have it on disk and in memory.
     std::string abandon_update(std::uint64_t number, output& out);
-    /// Has no effect, since no update waits for a handoff.
-    void catch_up_by(steady_time /*latest*/) noexcept {}
 
     /// Asks each peer for all that it has now. Returns: the number of this round.
     std::uint64_t ask_peers() noexcept { return mesh_.begin_round(); }

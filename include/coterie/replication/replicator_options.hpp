@@ -24,8 +24,6 @@ struct replicator_options {
     /// Whether shares in maps of counters, and quota in bounded counters, pass from one start to another. False: each start
     /// adds shares, and begins without quota.
     bool takes_over = true;
-    /// Deprecated, and without effect. Requires: >= 0.
-    std::chrono::nanoseconds catch_up_time = std::chrono::seconds(1);
     /// How long a writer has to bring its delta to all peers, before those that have it relay it. A stop waits as
     /// long for each response of its heir. Keep it above two round trips with their fsyncs, plus `exchange.interval`.
     /// Requires: >= 0.
@@ -40,12 +38,10 @@ struct replicator_options {
 
     /// Returns the first option with an invalid value and what was expected, or null.
     [[nodiscard]] COTERIE_DETAIL_CONSTEXPR const char* find_bad() const noexcept {
-        COTERIE_DETAIL_REFUSE_OVERFLOW(catch_up_time);
         COTERIE_DETAIL_REFUSE_OVERFLOW(relay_delay);
         for (const std::string& name : peers) {
             if (name.empty()) return "peers: expected no empty name";
         }
-        if (catch_up_time.count() < 0) return "catch_up_time: expected at least 0";
         if (relay_delay.count() < 0) return "relay_delay: expected at least 0";
         return exchange.find_bad();
     }

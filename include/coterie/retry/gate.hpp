@@ -49,8 +49,7 @@ struct no_permit {};
 
 /// Makes a gate of an adaptive_throttle, for one thread or for many.
 ///
-/// `Throttle` has try_acquire(now, random) and on_accepted(now). Without release(now), a request that was never sent
-/// counts as one that the server rejected.
+/// `Throttle` has try_acquire(now, random), on_accepted(now), and release(now) for a request that was never sent.
 template <class Throttle>
 struct throttle_gate {
     static constexpr gate_kind kind = gate_kind::throttle;
@@ -62,9 +61,7 @@ struct throttle_gate {
     }
     void leave(no_permit, steady_time now, gate_outcome o) const {
         if (o == gate_outcome::answered) throttle.on_accepted(now);
-        if constexpr (requires { throttle.release(now); }) {
-            if (o == gate_outcome::nothing) throttle.release(now);
-        }
+        if (o == gate_outcome::nothing) throttle.release(now);
     }
 };
 

@@ -27,7 +27,6 @@
 #include <utility>
 #include <vector>
 
-#include <coterie/core/detail/deprecated.hpp>
 #include <coterie/core/detail/small_vector.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/file_system.hpp>
@@ -35,10 +34,6 @@
 #include <coterie/sim/latency.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::sim {
-
-/// Deprecated: use file_errc.
-using disk_errc COTERIE_DETAIL_DEPRECATED("use file_errc") = file_errc;
-using coterie::describe;  // NOLINT(misc-unused-using-decls): 0.1.0 had sim::describe(disk_errc).
 
 /// The behaviour of a simulated disk: speed, size, failures, losses at a crash.
 struct disk_profile {

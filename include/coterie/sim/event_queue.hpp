@@ -13,7 +13,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <utility>
-#include <vector>  // IWYU pragma: keep (programs may rely on it)
 
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>

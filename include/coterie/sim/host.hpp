@@ -48,7 +48,6 @@
 #include <coterie/sim/disk.hpp>
 #include <coterie/sim/network.hpp>
 #include <coterie/sim/node.hpp>
-#include <coterie/sim/protocol_host.hpp>  // IWYU pragma: export
 #include <coterie/sim/world.hpp>
 #include <coterie/trace/node_id.hpp>
 

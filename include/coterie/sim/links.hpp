@@ -25,9 +25,6 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
-/// The name that 0.1.0 gave trace::node_id.
-using trace::node_id;  // NOLINT(misc-unused-using-decls)
-
 /// The behaviour of a link: delay, loss, duplicates, corruption, bandwidth.
 struct link_profile {
     latency delay =

@@ -28,7 +28,6 @@
 #include <coterie/core/file_system.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/sim/detail/anchor.hpp>
-#include <coterie/sim/detail/moved_names.hpp>  // IWYU pragma: export
 #include <coterie/sim/detail/slot_table.hpp>
 #include <coterie/sim/detail/world_events.hpp>
 #include <coterie/sim/disk.hpp>

@@ -23,7 +23,6 @@
 #include <coterie/core/detail/platform.hpp>
 #include <coterie/core/error.hpp>
 #include <coterie/core/expected.hpp>
-#include <coterie/sim/detail/moved_names.hpp>  // IWYU pragma: export
 #include <coterie/sim/duration_text.hpp>
 #include <coterie/sim/fault_script.hpp>
 #include <coterie/sim/parse_fault_script.hpp>

@@ -149,7 +149,7 @@ inline void split_brain_resolver::stop(resolver_state reason, steady_time now, o
 inline void split_brain_resolver::tell_to_stop(output& out, bool has_yielded) {
     if (!std::exchange(has_told_to_stop_, true))
         out.events.push_back(
-            event{.what = resolver_event_kind::must_stop, .has_yielded = has_yielded});
+            {event{.what = resolver_event_kind::must_stop, .has_yielded = has_yielded}});
 }
 
 inline void split_brain_resolver::send(const std::string& to, roster_message m, output& out) {
@@ -223,7 +223,7 @@ inline void split_brain_resolver::finish_call(steady_time now, output& out) {
         out.messages.push_back(
             {.to = std::move(m.to), .message = {std::move(m.message)}, .via = m.via});
     }
-    for (auto& e : swim_out_.events) out.events.push_back(event{.gossip = std::move(e.event)});
+    for (auto& e : swim_out_.events) out.events.push_back({event{.gossip = std::move(e.event)}});
     swim_out_.clear();
 }
 

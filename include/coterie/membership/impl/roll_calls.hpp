@@ -110,7 +110,7 @@ inline void split_brain_resolver::take_presence(const std::string& from, const r
     stop_at_ = renewed;
     if (state_ != resolver_state::joining) return;
     state_ = resolver_state::active;
-    out.events.push_back(event{.what = resolver_event_kind::activated});
+    out.events.push_back({event{.what = resolver_event_kind::activated}});
 }
 
 // A cluster yields to one of a higher rank by choosing an empty roster. That choice ends the epoch whose rank was
@@ -169,8 +169,8 @@ inline void split_brain_resolver::ask_for_lease(steady_time now, output& out) {
     const cluster_view side{.members = view};
     const int rounds_left = lease->asks_at_once(side) ? 5 : 3;
     if (!side.is_split() || stop_at_ - now > rounds_left * round_length()) return;
-    out.events.push_back(event{.what = resolver_event_kind::lease_wanted,
-                               .lease = {.asked_at = now, .hold_for = time_to_hold_lease()}});
+    out.events.push_back({event{.what = resolver_event_kind::lease_wanted,
+                                .lease = {.asked_at = now, .hold_for = time_to_hold_lease()}}});
 }
 
 // The holder confirms and removes members for half of its `stop_after`, and they may then run for all of theirs. The

@@ -139,8 +139,8 @@ inline void split_brain_resolver::adopt(const membership::roster& chosen, steady
         stopped_by_.try_emplace(m.name, saturating_add(now, m.stop_after + m.stop_after / 4));
         remove_from_swim(m, now);
     }
-    if (!removed.members.empty()) out.events.push_back(std::move(removed));
-    if (!admitted.members.empty()) out.events.push_back(std::move(admitted));
+    if (!removed.members.empty()) out.events.push_back({std::move(removed)});
+    if (!admitted.members.empty()) out.events.push_back({std::move(admitted)});
     next_ = {};
     watch_failures(now);
     begin_round(now, out);

@@ -88,7 +88,7 @@ expected<void, crdt::anti_entropy_errc> replicator<State>::receive(const std::st
     if (waiting_.size() > 0) {
         // An update leaves this node only when it is durable, so these events wait for no record.
         waiting_.release(mesh_.confirmed(), [&out](std::uint64_t number) {
-            out.events.push_back(event{.acknowledged = number});
+            out.events.push_back({event{.acknowledged = number}});
         });
     }
     return taken;

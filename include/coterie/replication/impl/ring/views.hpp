@@ -70,7 +70,7 @@ inline void ring_manager::persisted(persist_token token, steady_time /*now*/, ou
     if (std::exchange(is_confirmed_, true) && durable_view_.number() == view_.number()) return;
     durable_view_ = view_;
     list_progress();
-    out.events.push_back(durable_view_);
+    out.events.push_back({durable_view_});
 }
 
 // A later view may be outdated too, and its nodes may have returned empty. So a node without records serves by it only on

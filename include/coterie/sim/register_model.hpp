@@ -1,7 +1,0 @@
-// SPDX-License-Identifier: BSL-1.0
-#pragma once
-
-#include <coterie/check/detail/sim_names.hpp>  // IWYU pragma: export
-#include <coterie/core/detail/deprecated.hpp>
-
-COTERIE_DETAIL_DEPRECATED_HEADER("coterie/check/register_model.hpp")

@@ -1,7 +1,0 @@
-// SPDX-License-Identifier: BSL-1.0
-#pragma once
-
-#include <coterie/core/detail/deprecated.hpp>
-#include <coterie/trace/detail/time_axis.hpp>  // IWYU pragma: export
-
-COTERIE_DETAIL_DEPRECATED_HEADER("coterie/trace.hpp")

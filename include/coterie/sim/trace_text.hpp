@@ -1,7 +1,0 @@
-// SPDX-License-Identifier: BSL-1.0
-#pragma once
-
-#include <coterie/core/detail/deprecated.hpp>
-#include <coterie/sim/detail/trace_names.hpp>  // IWYU pragma: export
-
-COTERIE_DETAIL_DEPRECATED_HEADER("coterie/trace/trace_text.hpp")
