@@ -16,7 +16,6 @@
 #include <coterie/consensus/raft_calls.hpp>
 #include <coterie/consensus/raft_event.hpp>
 #include <coterie/consensus/raft_message.hpp>
-#include <coterie/consensus/raft_mistake.hpp>
 #include <coterie/consensus/raft_options.hpp>
 #include <coterie/consensus/raft_output.hpp>
 #include <coterie/consensus/replicated.hpp>

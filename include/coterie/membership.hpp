@@ -25,6 +25,5 @@
 #include <coterie/membership/swim.hpp>
 #include <coterie/membership/swim_event.hpp>
 #include <coterie/membership/swim_message.hpp>
-#include <coterie/membership/swim_mistake.hpp>
 #include <coterie/membership/swim_options.hpp>
 #include <coterie/membership/swim_timing.hpp>

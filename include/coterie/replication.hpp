@@ -27,7 +27,6 @@
 #include <coterie/replication/leader_follower_event.hpp>
 #include <coterie/replication/leader_follower_members.hpp>
 #include <coterie/replication/leader_follower_message.hpp>
-#include <coterie/replication/leader_follower_mistake.hpp>
 #include <coterie/replication/leader_follower_options.hpp>
 #include <coterie/replication/logged_store.hpp>
 #include <coterie/replication/map_calls.hpp>
@@ -39,7 +38,6 @@
 #include <coterie/replication/reconcile_options.hpp>
 #include <coterie/replication/replica.hpp>
 #include <coterie/replication/replicated_map.hpp>
-#include <coterie/replication/replication_mistake.hpp>
 #include <coterie/replication/replicator.hpp>
 #include <coterie/replication/replicator_calls.hpp>
 #include <coterie/replication/replicator_event.hpp>

@@ -264,8 +264,8 @@ struct cancel_backup_call
 
 }  // namespace detail
 
-template <replicable_machine S, class M>
-auto basic_replicated<S, M>::backup(steady_time now, output& out)
+template <replicable_machine S>
+auto basic_replicated<S>::backup(steady_time now, output& out)
     -> expected<std::uint64_t, backup_errc> {
     if (stopped_by_) return unexpected(backup_errc::node_stopped);
     if (raft_.is_removed()) return unexpected(backup_errc::removed);
@@ -281,8 +281,8 @@ auto basic_replicated<S, M>::backup(steady_time now, output& out)
     return number;
 }
 
-template <replicable_machine S, class M>
-auto basic_replicated<S, M>::continue_backup(std::uint64_t number, steady_time now, output& out)
+template <replicable_machine S>
+auto basic_replicated<S>::continue_backup(std::uint64_t number, steady_time now, output& out)
     -> expected<std::uint64_t, backup_errc> {
     if (stopped_by_) return unexpected(backup_errc::node_stopped);
     settle(now, out);  // A backup whose last part was taken ends here.
@@ -294,15 +294,15 @@ auto basic_replicated<S, M>::continue_backup(std::uint64_t number, steady_time n
     return number;
 }
 
-template <replicable_machine S, class M>
-void basic_replicated<S, M>::cancel_backup(std::uint64_t number, steady_time now, output& out) {
+template <replicable_machine S>
+void basic_replicated<S>::cancel_backup(std::uint64_t number, steady_time now, output& out) {
     if (auto* const task = detail::backup_task<basic_replicated>::find(*this, number))
         task->is_cancelled = true;
     settle(now, out);
 }
 
-template <replicable_machine S, class M>
-auto basic_replicated<S, M>::take_backup_part(std::uint64_t number)
+template <replicable_machine S>
+auto basic_replicated<S>::take_backup_part(std::uint64_t number)
     -> expected<backup_part, backup_errc> {
     auto* const task = detail::backup_task<basic_replicated>::find(*this, number);
     if (task == nullptr) return unexpected(backup_errc::interrupted);

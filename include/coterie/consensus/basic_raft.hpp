@@ -24,7 +24,6 @@
 #include <coterie/consensus/raft_calls.hpp>  // IWYU pragma: export
 #include <coterie/consensus/raft_event.hpp>
 #include <coterie/consensus/raft_message.hpp>
-#include <coterie/consensus/raft_mistake.hpp>
 #include <coterie/consensus/raft_options.hpp>
 #include <coterie/consensus/raft_output.hpp>
 #include <coterie/core/clock.hpp>
@@ -56,12 +55,11 @@ concept replicable = encodable<C> && std::copyable<C> && std::default_initializa
 
 /// Raft, a protocol without I/O. Use it by its name `raft`.
 ///
-/// Satisfies `persistent_protocol` and `stream_protocol`. `Event` is for protocols that are built on it, and `Mistakes`
-/// is deprecated and has no effect.
+/// Satisfies `persistent_protocol` and `stream_protocol`. `Event` is for protocols that are built on it.
 ///
 /// Complexity: a call takes time linear in the members and in the entries that it moves. Memory: the entries since the
 /// last snapshot, and what the limits of raft_options allow, whatever peers send. Thread safety: none.
-template <replicable Command, class Event = raft_event, class Mistakes = no_mistakes>
+template <replicable Command, class Event = raft_event>
 class basic_raft : detail::raft_state {
 public:
     using address = std::string;

@@ -25,7 +25,6 @@
 #include <coterie/consensus/detail/replica_task.hpp>
 #include <coterie/consensus/detail/snapshot_check.hpp>
 #include <coterie/consensus/raft_event.hpp>
-#include <coterie/consensus/raft_mistake.hpp>
 #include <coterie/consensus/raft_options.hpp>
 #include <coterie/consensus/replicated_calls.hpp>     // IWYU pragma: export
 #include <coterie/consensus/replicated_requests.hpp>  // IWYU pragma: export
@@ -225,14 +224,14 @@ struct replicated_status {
 
 /// A state that all nodes of a cluster share. Use it by its name `replicated`.
 ///
-/// Satisfies `persistent_protocol` and `stream_protocol`. `Mistakes` is deprecated and has no effect. Thread safety: none.
-template <replicable_machine Machine, class Mistakes = no_mistakes>
+/// Satisfies `persistent_protocol` and `stream_protocol`. Thread safety: none.
+template <replicable_machine Machine>
 class basic_replicated {
 public:
     using answer = typename Machine::answer;
     using event = replicated_event<answer>;
     /// The type of the log.
-    using raft_type = basic_raft<session_command<typename Machine::command>, event, Mistakes>;
+    using raft_type = basic_raft<session_command<typename Machine::command>, event>;
 
     using address = std::string;
     using message = typename raft_type::message;

@@ -293,8 +293,8 @@ public:
 
 }  // namespace detail
 
-template <replicable_machine S, class M>
-auto basic_replicated<S, M>::verify_replicas(steady_time now, output& out)
+template <replicable_machine S>
+auto basic_replicated<S>::verify_replicas(steady_time now, output& out)
     -> expected<std::uint64_t, verify_errc> {
     if (stopped_by_) return unexpected(verify_errc::node_stopped);
     if (tasks_.all.size() >= most_tasks) return unexpected(verify_errc::busy);
@@ -304,8 +304,8 @@ auto basic_replicated<S, M>::verify_replicas(steady_time now, output& out)
     return number;
 }
 
-template <replicable_machine S, class M>
-auto basic_replicated<S, M>::take_verification(std::uint64_t number)
+template <replicable_machine S>
+auto basic_replicated<S>::take_verification(std::uint64_t number)
     -> expected<verification, verify_errc> {
     const bool is_comparison = detail::check_word::is(detail::check_word::request, number);
     auto* const task = static_cast<detail::verify_task<basic_replicated>*>(

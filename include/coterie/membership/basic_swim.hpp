@@ -31,7 +31,6 @@
 #include <coterie/membership/member_state.hpp>
 #include <coterie/membership/swim_event.hpp>
 #include <coterie/membership/swim_message.hpp>
-#include <coterie/membership/swim_mistake.hpp>
 #include <coterie/membership/swim_options.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::membership {
@@ -44,12 +43,13 @@ struct broken_link {
     friend bool operator==(const broken_link&, const broken_link&) = default;
 };
 
-/// The SWIM protocol with the extensions of Lifeguard. Use it by its name `swim`. `Mistakes` is deprecated and has
-/// no effect.
+/// The SWIM protocol with the extensions of Lifeguard. Use it by its name `swim`.
 ///
 /// Complexity: a tick takes the same time for any number of members, except for the exchange of the whole state every
 /// 30 seconds. Memory: some 120 bytes a member, and its metadata. Thread safety: none.
-template <class Mistakes = no_mistakes>
+///
+/// It is a template only for the sake of compile time: a file compiles just the functions that it uses.
+template <class Lazy = void>
 class basic_swim {
 public:
     using address = std::string;

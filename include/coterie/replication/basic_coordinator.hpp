@@ -35,7 +35,6 @@
 #include <coterie/replication/detail/leaderless/message_parts.hpp>
 #include <coterie/replication/detail/leaderless/payload.hpp>
 #include <coterie/replication/latency_quantile.hpp>
-#include <coterie/replication/replication_mistake.hpp>
 #include <coterie/replication/requirement.hpp>
 #include <coterie/replication/ring_view.hpp>
 #include <coterie/replication/store_event.hpp>
@@ -201,16 +200,16 @@ struct coordinator_status {
 };
 
 // clang 16 needs a declaration of a constrained template before a class names it as a friend.
-template <class Key, replicated_value Value, class Mistakes>
+template <class Key, replicated_value Value>
 class replicated_map;
 
 /// Carries out the reads and writes of clients. Use it by its name `coordinator`.
 ///
 /// It is a protocol (core/protocol.hpp), and sends to replicas (replication/replica.hpp), also to that of its own node.
-/// `Mistakes` is deprecated and has no effect.
+///
 /// Complexity: a request is linear in the replicas. It allocates nothing if keys and values do not. Thread safety:
 /// none.
-template <class Key, replicated_value Value, class Mistakes = no_mistakes>
+template <class Key, replicated_value Value>
 class basic_coordinator {
 public:
     using address = std::string;
@@ -277,7 +276,7 @@ public:
     }
 
 private:
-    template <class K, replicated_value V, class M>
+    template <class K, replicated_value V>
     friend class replicated_map;
 
     using slot_set = quorum::node_set;

@@ -27,18 +27,19 @@
 #include <coterie/replication/leader_follower_event.hpp>
 #include <coterie/replication/leader_follower_members.hpp>
 #include <coterie/replication/leader_follower_message.hpp>
-#include <coterie/replication/leader_follower_mistake.hpp>
 #include <coterie/replication/leader_follower_options.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// Copies a log from a leader to followers. Use it by its name `leader_follower`.
 ///
-/// It satisfies `persistent_protocol`, `stream_protocol` and `peer_protocol`. `Mistakes` is deprecated and has no effect.
+/// It satisfies `persistent_protocol`, `stream_protocol` and `peer_protocol`.
 /// Complexity: a call takes time linear in the members and in the bytes that it moves. Memory: the entries since the
 /// last snapshot and the limits of leader_follower_options, whatever peers send; for uncommitted entries see
 /// `max_log_bytes`. Thread safety: none.
-template <class Mistakes = no_leader_follower_mistakes>
+///
+/// It is a template only for the sake of compile time: a file compiles just the functions that it uses.
+template <class Lazy = void>
 class basic_leader_follower {
 public:
     using address = std::string;

@@ -41,7 +41,6 @@
 #include <coterie/replication/hint_queue.hpp>
 #include <coterie/replication/range_reconciler.hpp>
 #include <coterie/replication/reconcile_message.hpp>
-#include <coterie/replication/replication_mistake.hpp>
 #include <coterie/replication/ring_view.hpp>
 #include <coterie/replication/store_event.hpp>
 #include <coterie/replication/store_message.hpp>
@@ -197,13 +196,13 @@ struct scanned_page {
 };
 
 // clang 16 needs a declaration of a constrained template before a class names it as a friend.
-template <class Key, replicated_value Value, class Mistakes>
+template <class Key, replicated_value Value>
 class replicated_map;
 
 /// Holds the copies of keys on one node. Use it by its name `replica`.
 ///
-/// It is a protocol (core/protocol.hpp). `Mistakes` is deprecated and has no effect. Thread safety: none.
-template <class Key, replicated_value Value, class Mistakes = no_mistakes>
+/// It is a protocol (core/protocol.hpp). Thread safety: none.
+template <class Key, replicated_value Value>
 class basic_replica {
 public:
     using address = std::string;
@@ -278,7 +277,7 @@ public:
     [[nodiscard]] replica_status status() const;
 
 private:
-    template <class K, replicated_value V, class M>
+    template <class K, replicated_value V>
     friend class replicated_map;
 
     enum class purpose : std::uint8_t {

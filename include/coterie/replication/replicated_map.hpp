@@ -34,7 +34,6 @@
 #include <coterie/replication/map_calls.hpp>     // IWYU pragma: export
 #include <coterie/replication/map_requests.hpp>  // IWYU pragma: export
 #include <coterie/replication/replica.hpp>
-#include <coterie/replication/replication_mistake.hpp>
 #include <coterie/replication/ring_view.hpp>
 #include <coterie/replication/store_event.hpp>
 #include <coterie/replication/store_message.hpp>
@@ -75,8 +74,8 @@ class clustered_map;
 
 /// A map that a cluster holds together, each key on a few nodes.
 ///
-/// It is a protocol (core/protocol.hpp). `Mistakes` is deprecated and has no effect. Thread safety: none.
-template <class Key, replicated_value Value, class Mistakes = no_mistakes>
+/// It is a protocol (core/protocol.hpp). Thread safety: none.
+template <class Key, replicated_value Value>
 class replicated_map {
 public:
     using address = std::string;
@@ -259,8 +258,8 @@ private:
         return found != nullptr && found->began <= copies_.label_.withheld_at();
     }
 
-    basic_coordinator<Key, Value, Mistakes> requests_;
-    basic_replica<Key, Value, Mistakes> copies_;
+    basic_coordinator<Key, Value> requests_;
+    basic_replica<Key, Value> copies_;
     detail::integrity integrity_;
 };
 

@@ -19,8 +19,8 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
-template <class M>
-std::vector<std::byte> basic_swim<M>::encode_own_profile() const {
+template <class Lazy>
+std::vector<std::byte> basic_swim<Lazy>::encode_own_profile() const {
     std::vector<std::byte> links;
     writer lw(links);
     const std::size_t own = identity_.address.size() + identity_.metadata.size();
@@ -42,16 +42,16 @@ std::vector<std::byte> basic_swim<M>::encode_own_profile() const {
     return profile;
 }
 
-template <class M>
-void basic_swim<M>::store_own_profile() {
+template <class Lazy>
+void basic_swim<Lazy>::store_own_profile() {
     const std::vector<std::byte> profile = encode_own_profile();
     rows_.announce(self, {.name = identity_.name,
                           .profile_incarnation = rows_[self].incarnation,
                           .profile = profile});
 }
 
-template <class M>
-void basic_swim<M>::announce(steady_time t) {
+template <class Lazy>
+void basic_swim<Lazy>::announce(steady_time t) {
     if (rows_[self].incarnation < max_incarnation) ++rows_[self].incarnation;
     store_own_profile();
     note_reporter(self);
@@ -59,27 +59,27 @@ void basic_swim<M>::announce(steady_time t) {
     spread(self, t);
 }
 
-template <class M>
-void basic_swim<M>::spread(row_id id, steady_time t) {
+template <class Lazy>
+void basic_swim<Lazy>::spread(row_id id, steady_time t) {
     wake_gossip(t);
     rumors_.put(id);
 }
 
-template <class M>
-void basic_swim<M>::spread_broadcast(detail::queued_broadcast b, steady_time t) {
+template <class Lazy>
+void basic_swim<Lazy>::spread_broadcast(detail::queued_broadcast b, steady_time t) {
     wake_gossip(t);
     broadcasts_.add(std::move(b));
 }
 
 // Gossip keeps its rhythm while there is nothing to tell.
-template <class M>
-void basic_swim<M>::wake_gossip(steady_time t) {
+template <class Lazy>
+void basic_swim<Lazy>::wake_gossip(steady_time t) {
     if (rumors_.is_empty() && broadcasts_.is_empty() && gossip_at_ < t) pass_gossip_times(t);
 }
 
 // Moves the next time of gossip on until it is after `t`.
-template <class M>
-void basic_swim<M>::pass_gossip_times(steady_time t) {
+template <class Lazy>
+void basic_swim<Lazy>::pass_gossip_times(steady_time t) {
     if (gossip_at_ > t) return;
     const auto passed = (t - gossip_at_) / options_.gossip_interval + 1;
     gossip_at_ = saturating_add(gossip_at_, passed * options_.gossip_interval);

@@ -25,8 +25,8 @@ namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 // --- details: messages -----------------------------------------------------------------------------
 
-template <class M>
-void basic_swim<M>::encode_belief(writer& w, row_id id, bool with_profile) const {
+template <class Lazy>
+void basic_swim<Lazy>::encode_belief(writer& w, row_id id, bool with_profile) const {
     const detail::member_row& row = rows_[id];
     if (row.state == member_state::alive && row.profile_incarnation == row.incarnation)
         return w.raw(row.news());
@@ -42,9 +42,9 @@ void basic_swim<M>::encode_belief(writer& w, row_id id, bool with_profile) const
 
 // Fills a datagram: what its receiver must object to, then what is to be passed on. Broadcasts have a share of their own, so
 // that neither keeps the other waiting.
-template <class M>
-void basic_swim<M>::send(std::string_view to, swim_kind kind, std::uint32_t sequence, output& out,
-                         row_id asked_for) {
+template <class Lazy>
+void basic_swim<Lazy>::send(std::string_view to, swim_kind kind, std::uint32_t sequence,
+                            output& out, row_id asked_for) {
     news_.clear();
     writer w(news_);
     if (asked_for != nobody)
@@ -107,9 +107,9 @@ void basic_swim<M>::send(std::string_view to, swim_kind kind, std::uint32_t sequ
 }
 
 // All that this node knows, in parts. Each part can be taken in without the others.
-template <class M>
-void basic_swim<M>::send_state(std::string_view to, swim_kind kind, output& out,
-                               std::uint32_t sequence) {
+template <class Lazy>
+void basic_swim<Lazy>::send_state(std::string_view to, swim_kind kind, output& out,
+                                  std::uint32_t sequence) {
     if (sequence == 0) sequence = next_sequence();
     std::vector<std::byte> part;
     writer w(part);
@@ -129,8 +129,8 @@ void basic_swim<M>::send_state(std::string_view to, swim_kind kind, output& out,
     send_part(part.size(), true);
 }
 
-template <class M>
-void basic_swim<M>::gossip(steady_time t, output& out) {
+template <class Lazy>
+void basic_swim<Lazy>::gossip(steady_time t, output& out) {
     pass_gossip_times(t);
     if (rumors_.is_empty() && broadcasts_.is_empty()) return;
     if (rows_.up().empty()) {
@@ -149,8 +149,8 @@ void basic_swim<M>::gossip(steady_time t, output& out) {
     }
 }
 
-template <class M>
-void basic_swim<M>::exchange_state(steady_time t, output& out) {
+template <class Lazy>
+void basic_swim<Lazy>::exchange_state(steady_time t, output& out) {
     push_pull_at_ =
         saturating_add(t, push_pull_interval(options_.push_pull_interval, rows_.count_up()));
     const bool is_needless = std::exchange(has_just_joined_, false) && rows_.count_up() > 32;

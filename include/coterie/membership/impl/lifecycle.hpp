@@ -33,8 +33,8 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
-template <class M>
-basic_swim<M>::basic_swim(swim_identity identity, swim_options options)
+template <class Lazy>
+basic_swim<Lazy>::basic_swim(swim_identity identity, swim_options options)
     : identity_(std::move(identity)),
       options_(std::move(coterie::detail::checked(options))),
       health_(options_.health_levels) {
@@ -59,8 +59,8 @@ basic_swim<M>::basic_swim(swim_identity identity, swim_options options)
     configured_contacts_ = options_.contacts.size();
 }
 
-template <class M>
-void basic_swim<M>::run_on(const host_traits& host) {
+template <class Lazy>
+void basic_swim<Lazy>::run_on(const host_traits& host) {
     if (host.boot != 0) identity_.boot = rng(identity_.boot, "host", host.boot)();
     const std::size_t carried = std::max(
         head_size, std::min({host.max_message, host.limits.max_bytes, host.limits.max_elements}));
@@ -68,8 +68,8 @@ void basic_swim<M>::run_on(const host_traits& host) {
     options_.max_state_part = std::min(options_.max_state_part, carried - head_size);
 }
 
-template <class M>
-void basic_swim<M>::start(steady_time now, output& out) {
+template <class Lazy>
+void basic_swim<Lazy>::start(steady_time now, output& out) {
     random_ = rng(coterie::detail::start_number(identity_.name, identity_.boot, now));
     process_ = static_cast<std::uint32_t>(random_()) | 1;
     announced_ = sequence_ = static_cast<std::uint32_t>(random_());
@@ -90,8 +90,8 @@ void basic_swim<M>::start(steady_time now, output& out) {
         send_state(options_.contacts[i], swim_kind::state_request, out);
 }
 
-template <class M>
-void basic_swim<M>::join(const std::string& peer, steady_time now, output& out) {
+template <class Lazy>
+void basic_swim<Lazy>::join(const std::string& peer, steady_time now, output& out) {
     notice_pause(now);
     if (peer == identity_.name) return;
     auto& contacts = options_.contacts;
@@ -103,8 +103,8 @@ void basic_swim<M>::join(const std::string& peer, steady_time now, output& out) 
     send_state(peer, swim_kind::state_request, out);
 }
 
-template <class M>
-void basic_swim<M>::met(const std::string& peer, steady_time now, output& out) {
+template <class Lazy>
+void basic_swim<Lazy>::met(const std::string& peer, steady_time now, output& out) {
     const steady_time t = notice_pause(now);
     const auto known = rows_.id_of(peer);
     const bool is_dead = known.has_value() && rows_[*known].state == member_state::dead;
@@ -116,8 +116,8 @@ void basic_swim<M>::met(const std::string& peer, steady_time now, output& out) {
 
 // Asks a node that was met and that nobody has told of since: parts of a cluster that form at the same time would else never
 // hear of each other. One that is alone asks again.
-template <class M>
-void basic_swim<M>::ask_stranger(output& out) {
+template <class Lazy>
+void basic_swim<Lazy>::ask_stranger(output& out) {
     std::erase_if(strangers_, [&](const std::string& s) { return rows_.id_of(s).has_value(); });
     if (strangers_.empty()) return;
     send_state(strangers_.front(), swim_kind::state_request, out);
@@ -130,15 +130,15 @@ void basic_swim<M>::ask_stranger(output& out) {
 
 // Exchanges all that is known with a node that was not there: it may come from another part of the cluster. One at a time: gossip
 // brings the others.
-template <class M>
-void basic_swim<M>::greet(const std::string& peer, steady_time t, output& out) {
+template <class Lazy>
+void basic_swim<Lazy>::greet(const std::string& peer, steady_time t, output& out) {
     if (t < greet_at_) return;
     greet_at_ = saturating_add(t, options_.probe_interval);
     send_state(peer, swim_kind::state_request, out);
 }
 
-template <class M>
-void basic_swim<M>::leave(steady_time now, output& out) {
+template <class Lazy>
+void basic_swim<Lazy>::leave(steady_time now, output& out) {
     const steady_time t = notice_pause(now);
     if (rows_[self].state == member_state::left) return;
     rows_.set_state(self, member_state::left, t);
@@ -148,8 +148,9 @@ void basic_swim<M>::leave(steady_time now, output& out) {
     gossip(t, out);
 }
 
-template <class M>
-std::string basic_swim<M>::continue_stop(const stop_progress& stop, steady_time now, output& out) {
+template <class Lazy>
+std::string basic_swim<Lazy>::continue_stop(const stop_progress& stop, steady_time now,
+                                            output& out) {
     if (stop.stage != stop_stage::departing) return {};
     if (stop.is_leaving) leave(now, out);
     if (rows_[self].state != member_state::left) return {};
@@ -159,9 +160,9 @@ std::string basic_swim<M>::continue_stop(const stop_progress& stop, steady_time 
     return {};
 }
 
-template <class M>
-std::string basic_swim<M>::why_not_ready(steady_time /*since*/, steady_time now,
-                                         output& /*out*/) const {
+template <class Lazy>
+std::string basic_swim<Lazy>::why_not_ready(steady_time /*since*/, steady_time now,
+                                            output& /*out*/) const {
     if (rows_[self].state == member_state::left) return "this node has left or was removed";
     if (has_joined_) return {};
     if (const std::vector<peer_wait> silent = waits(now); !silent.empty())
@@ -172,8 +173,8 @@ std::string basic_swim<M>::why_not_ready(steady_time /*since*/, steady_time now,
     return {};
 }
 
-template <class M>
-std::vector<peer_wait> basic_swim<M>::waits(steady_time /*now*/) const {
+template <class Lazy>
+std::vector<peer_wait> basic_swim<Lazy>::waits(steady_time /*now*/) const {
     std::vector<peer_wait> all;
     if (has_joined_) return all;
     for (const std::string& contact : options_.contacts)
@@ -182,9 +183,9 @@ std::vector<peer_wait> basic_swim<M>::waits(steady_time /*now*/) const {
     return all;
 }
 
-template <class M>
-expected<void, swim_errc> basic_swim<M>::set_metadata(std::string metadata, steady_time now,
-                                                      output& /*out*/) {
+template <class Lazy>
+expected<void, swim_errc> basic_swim<Lazy>::set_metadata(std::string metadata, steady_time now,
+                                                         output& /*out*/) {
     const steady_time t = notice_pause(now);
     if (metadata.size() > options_.max_metadata ||
         !can_send(identity_.address.size() + metadata.size()))
@@ -194,9 +195,9 @@ expected<void, swim_errc> basic_swim<M>::set_metadata(std::string metadata, stea
     return {};
 }
 
-template <class M>
-expected<void, swim_errc> basic_swim<M>::broadcast(std::string_view payload, steady_time now,
-                                                   output& /*out*/) {
+template <class Lazy>
+expected<void, swim_errc> basic_swim<Lazy>::broadcast(std::string_view payload, steady_time now,
+                                                      output& /*out*/) {
     const steady_time t = notice_pause(now);
     if (payload.size() > options_.max_broadcast || !can_send(payload.size()))
         return unexpected(swim_errc::too_large);
@@ -211,8 +212,8 @@ expected<void, swim_errc> basic_swim<M>::broadcast(std::string_view payload, ste
     return {};
 }
 
-template <class M>
-std::vector<broken_link> basic_swim<M>::broken_links() const {
+template <class Lazy>
+std::vector<broken_link> basic_swim<Lazy>::broken_links() const {
     std::vector<broken_link> links;
     const auto add = [&](std::string_view from, std::string_view to) {
         const auto about = [&](const broken_link& l) { return l.to == to; };
@@ -234,8 +235,8 @@ std::vector<broken_link> basic_swim<M>::broken_links() const {
     return links;
 }
 
-template <class M>
-swim_status basic_swim<M>::status() const noexcept {
+template <class Lazy>
+swim_status basic_swim<Lazy>::status() const noexcept {
     swim_status s = counts_;
     s.alive = rows_.count(member_state::alive);
     s.suspect = rows_.count(member_state::suspect);
@@ -250,8 +251,8 @@ swim_status basic_swim<M>::status() const noexcept {
 
 // This process was not called when it was due: it stood still, and so has heard nobody. That is no fault of the others. All its
 // timers begin where they stopped, what it was asking is forgotten, and it judges nobody until it has read what has come.
-template <class M>
-steady_time basic_swim<M>::notice_pause(steady_time now) {
+template <class Lazy>
+steady_time basic_swim<Lazy>::notice_pause(steady_time now) {
     const nanoseconds late = awake(now) - next_due();
     if (late > options_.probe_timeout / 2) {
         ++counts_.pauses;
@@ -270,8 +271,8 @@ steady_time basic_swim<M>::notice_pause(steady_time now) {
     return called_at_;
 }
 
-template <class M>
-steady_time basic_swim<M>::next_due() const {
+template <class Lazy>
+steady_time basic_swim<Lazy>::next_due() const {
     // A node that had trouble probes seldom. It is called as often as any other, for else it would not notice a pause.
     steady_time due = std::min(probe_at_, saturating_add(called_at_, options_.probe_interval));
     const auto by = [&](steady_time t) { due = std::min(due, t); };
@@ -284,13 +285,13 @@ steady_time basic_swim<M>::next_due() const {
     return due;
 }
 
-template <class M>
-std::optional<steady_time> basic_swim<M>::next_deadline() const {
+template <class Lazy>
+std::optional<steady_time> basic_swim<Lazy>::next_deadline() const {
     return saturating_add(next_due(), stood_still_);
 }
 
-template <class M>
-void basic_swim<M>::tick(steady_time now, output& out) {
+template <class Lazy>
+void basic_swim<Lazy>::tick(steady_time now, output& out) {
     const steady_time t = notice_pause(now);
     answer_requests(t, out);
     if (probe_.target != nobody && !probe_.has_asked_others && t >= probe_.ask_others_at)

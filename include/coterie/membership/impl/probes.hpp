@@ -30,8 +30,8 @@ namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 // --- details: probes -------------------------------------------------------------------------------
 
-template <class M>
-void basic_swim<M>::begin_round(steady_time t, output& out) {
+template <class Lazy>
+void basic_swim<Lazy>::begin_round(steady_time t, output& out) {
     const nanoseconds interval = health_.scale(options_.probe_interval);
     // The next one comes in its rhythm. A little lateness is caught up with; see notice_pause.
     const nanoseconds lateness = std::min(options_.probe_timeout / 2, time_for_others());
@@ -48,8 +48,8 @@ void basic_swim<M>::begin_round(steady_time t, output& out) {
     }
 }
 
-template <class M>
-void basic_swim<M>::begin_probe(steady_time t, output& out) {
+template <class Lazy>
+void basic_swim<Lazy>::begin_probe(steady_time t, output& out) {
     const row_id target =
         options_.order == probe_order::round_robin
             ? rows_.next_in_round(random_)
@@ -63,8 +63,8 @@ void basic_swim<M>::begin_probe(steady_time t, output& out) {
     send(rows_[target].name(), swim_kind::ping, probe_.sequence, out);
 }
 
-template <class M>
-void basic_swim<M>::ask_others(steady_time t, output& out) {
+template <class Lazy>
+void basic_swim<Lazy>::ask_others(steady_time t, output& out) {
     probe_.has_asked_others = true;
     const steady_time heard_by = saturating_add(t, time_for_others());
     if (probe_.ends_at < heard_by) probe_.ends_at = probe_at_ = heard_by;
@@ -77,8 +77,8 @@ void basic_swim<M>::ask_others(steady_time t, output& out) {
     }
 }
 
-template <class M>
-void basic_swim<M>::end_probe(steady_time t, output& out) {
+template <class Lazy>
+void basic_swim<Lazy>::end_probe(steady_time t, output& out) {
     const row_id target = std::exchange(probe_.target, nobody);
     ++counts_.unanswered;
     // Helpers that say nothing at all: then this node is the one that hears nobody.
@@ -88,9 +88,9 @@ void basic_swim<M>::end_probe(steady_time t, output& out) {
     accuse(target, process_, t, out);
 }
 
-template <class M>
-void basic_swim<M>::take_answer(const message& m, std::optional<row_id> sender, steady_time t,
-                                output& out) {
+template <class Lazy>
+void basic_swim<Lazy>::take_answer(const message& m, std::optional<row_id> sender, steady_time t,
+                                   output& out) {
     const row_id by = sender.value_or(nobody);
     const bool is_ours = probe_.target != nobody && probe_.sequence == m.sequence();
     const auto helpers = std::span(probe_.helpers).first(probe_.asked);
@@ -136,9 +136,9 @@ void basic_swim<M>::take_answer(const message& m, std::optional<row_id> sender, 
     ++counts_.late_answers;
 }
 
-template <class M>
-void basic_swim<M>::answer_for(const std::string& from, const message& m, row_id target,
-                               std::uint32_t process, steady_time t, output& out) {
+template <class Lazy>
+void basic_swim<Lazy>::answer_for(const std::string& from, const message& m, row_id target,
+                                  std::uint32_t process, steady_time t, output& out) {
     request r{.by = from,
               .their_sequence = m.sequence(),
               .sequence = next_sequence(),
@@ -150,8 +150,8 @@ void basic_swim<M>::answer_for(const std::string& from, const message& m, row_id
     requests_.push_back(std::move(r));
 }
 
-template <class M>
-void basic_swim<M>::answer_requests(steady_time t, output& out) {
+template <class Lazy>
+void basic_swim<Lazy>::answer_requests(steady_time t, output& out) {
     for (request& r : requests_) {
         if (r.is_nacked || t < r.nack_at) continue;
         r.is_nacked = true;
@@ -161,10 +161,10 @@ void basic_swim<M>::answer_requests(steady_time t, output& out) {
 }
 
 // Chooses at random, without repeating one.
-template <class M>
+template <class Lazy>
 template <class Property>
-std::span<const typename basic_swim<M>::row_id> basic_swim<M>::choose(std::size_t count,
-                                                                      Property&& is_good) {
+std::span<const typename basic_swim<Lazy>::row_id> basic_swim<Lazy>::choose(std::size_t count,
+                                                                            Property&& is_good) {
     const std::span<const row_id> up = rows_.up();
     std::size_t chosen = 0;
     if (up.size() <= 32) {
@@ -190,8 +190,8 @@ std::span<const typename basic_swim<M>::row_id> basic_swim<M>::choose(std::size_
 
 // A member that others reach and this node does not is asked again and again, until it is clear whether a datagram was lost
 // or the link carries nothing.
-template <class M>
-void basic_swim<M>::begin_doubt(row_id id) {
+template <class Lazy>
+void basic_swim<Lazy>::begin_doubt(row_id id) {
     const auto is_it = [&](const doubt& d) { return d.target == id; };
     if (options_.max_reports == 0 || doubts_.size() >= most_doubts ||
         std::ranges::any_of(doubts_, is_it))
@@ -200,16 +200,16 @@ void basic_swim<M>::begin_doubt(row_id id) {
 }
 
 // Whether a link may carry nothing: what is sent to that member was not answered of late.
-template <class M>
-bool basic_swim<M>::is_doubted(std::string_view name) const {
+template <class Lazy>
+bool basic_swim<Lazy>::is_doubted(std::string_view name) const {
     if (rows_[self].state == member_state::left) return false;  // there is no time to find out
     return std::ranges::any_of(doubts_, [&](const doubt& d) {
         return d.unanswered > 0 && rows_[d.target].name() == name;
     });
 }
 
-template <class M>
-void basic_swim<M>::check_link(output& out, steady_time t) {
+template <class Lazy>
+void basic_swim<Lazy>::check_link(output& out, steady_time t) {
     if (doubts_.empty()) return;
     next_doubt_ = (next_doubt_ + 1) % doubts_.size();
     doubt& d = doubts_[next_doubt_];
@@ -229,8 +229,8 @@ void basic_swim<M>::check_link(output& out, steady_time t) {
 }
 
 // What this node has to say of a link. That may change: the other end may be heard later, or say that it hears this one.
-template <class M>
-std::optional<link_report> basic_swim<M>::judge_link(const doubt& d) const {
+template <class Lazy>
+std::optional<link_report> basic_swim<Lazy>::judge_link(const doubt& d) const {
     if (!d.was_heard) {
         // Who hears this node without being heard says so itself. Of a link that carries nothing one end tells.
         const auto said = report_of(d.target, identity_.name);
@@ -243,8 +243,8 @@ std::optional<link_report> basic_swim<M>::judge_link(const doubt& d) const {
 }
 
 // What a member says of its link to another one.
-template <class M>
-std::optional<link_report> basic_swim<M>::report_of(row_id id, std::string_view name) const {
+template <class Lazy>
+std::optional<link_report> basic_swim<Lazy>::report_of(row_id id, std::string_view name) const {
     std::optional<link_report> said;
     reader r(rows_[id].profile());
     member_profile::decode(r).for_each_unreachable([&](std::string_view other, link_report how) {
@@ -253,15 +253,15 @@ std::optional<link_report> basic_swim<M>::report_of(row_id id, std::string_view 
     return said;
 }
 
-template <class M>
-std::size_t basic_swim<M>::count_reports(std::string_view about) const {
+template <class Lazy>
+std::size_t basic_swim<Lazy>::count_reports(std::string_view about) const {
     return static_cast<std::size_t>(std::ranges::count_if(reporters_, [&](row_id id) {
         return is_up(rows_[id].state) && report_of(id, about).has_value();
     }));
 }
 
-template <class M>
-void basic_swim<M>::note_reporter(row_id id) {
+template <class Lazy>
+void basic_swim<Lazy>::note_reporter(row_id id) {
     reader r(rows_[id].profile());
     const bool reports = !member_profile::decode(r).unreachable.empty();
     const auto at = std::ranges::find(reporters_, id);
@@ -274,8 +274,8 @@ void basic_swim<M>::note_reporter(row_id id) {
 // The dead are told that they are believed dead: one may be alive behind a partition that has healed. All nodes together tell
 // each of them about once in an interval. The smaller part of a partition has more dead than living members, so that each of its
 // nodes tells one in each interval.
-template <class M>
-void basic_swim<M>::care_for_the_dead(steady_time t, output& out) {
+template <class Lazy>
+void basic_swim<Lazy>::care_for_the_dead(steady_time t, output& out) {
     const nanoseconds age = options_.forget_after;
     forget_surplus_removal(t);
     ++next_old_;
@@ -298,8 +298,8 @@ void basic_swim<M>::care_for_the_dead(steady_time t, output& out) {
     send(rows_[rows_.dead()[next_dead_]].name(), swim_kind::ping, next_sequence(), out);
 }
 
-template <class M>
-void basic_swim<M>::forget(row_id id) {
+template <class Lazy>
+void basic_swim<Lazy>::forget(row_id id) {
     if (probe_.target == id) probe_.target = nobody;
     rumors_.take(id);
     end_removal(id);
@@ -313,8 +313,8 @@ void basic_swim<M>::forget(row_id id) {
 }
 
 // Makes room for a new member: of some that have left, or else that are dead, the one that has been so for longest goes.
-template <class M>
-bool basic_swim<M>::forget_somebody() {
+template <class Lazy>
+bool basic_swim<Lazy>::forget_somebody() {
     auto down = rows_.left().empty() ? rows_.dead() : rows_.left();
     if (down.empty()) return false;
     down = down.first(std::min<std::size_t>(16, down.size()));

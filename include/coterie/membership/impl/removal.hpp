@@ -19,9 +19,9 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
-template <class M>
-expected<void, swim_errc> basic_swim<M>::remove(std::string_view name, steady_time now,
-                                                output& out) {
+template <class Lazy>
+expected<void, swim_errc> basic_swim<Lazy>::remove(std::string_view name, steady_time now,
+                                                   output& out) {
     const steady_time t = notice_pause(now);
     const std::optional<row_id> id = rows_.id_of(name);
     if (!id.has_value()) return unexpected(swim_errc::unknown_member);
@@ -29,8 +29,8 @@ expected<void, swim_errc> basic_swim<M>::remove(std::string_view name, steady_ti
     return {};
 }
 
-template <class M>
-void basic_swim<M>::believe_removed(row_id id, steady_time t, output& out) {
+template <class Lazy>
+void basic_swim<Lazy>::believe_removed(row_id id, steady_time t, output& out) {
     detail::member_row& row = rows_[id];
     if (row.is_removed) return;
     if (row.state == member_state::suspect) end_suspicion(id);
@@ -45,8 +45,8 @@ void basic_swim<M>::believe_removed(row_id id, steady_time t, output& out) {
 
 // The removed process may have raised its incarnation behind a partition, so the incarnation alone does not tell old
 // updates from new ones. Only the profile of a later process ends a removal.
-template <class M>
-bool basic_swim<M>::is_outdated_by_removal(row_id id, const swim_news& n, steady_time t) {
+template <class Lazy>
+bool basic_swim<Lazy>::is_outdated_by_removal(row_id id, const swim_news& n, steady_time t) {
     const detail::member_row& row = rows_[id];
     if (row.removed_process == 0) return false;
     const bool has_profile = n.is == swim_news::kind::profile;
@@ -58,14 +58,14 @@ bool basic_swim<M>::is_outdated_by_removal(row_id id, const swim_news& n, steady
     return true;
 }
 
-template <class M>
-void basic_swim<M>::end_removal(row_id id) {
+template <class Lazy>
+void basic_swim<Lazy>::end_removal(row_id id) {
     if (std::exchange(rows_[id].is_removed, false)) std::erase(removed_, id);
 }
 
 // Many members may be removed at once. Their tombstones must outlast the gossip, and some exchanges of the whole state.
-template <class M>
-void basic_swim<M>::forget_surplus_removal(steady_time t) {
+template <class Lazy>
+void basic_swim<Lazy>::forget_surplus_removal(steady_time t) {
     constexpr int least_intervals = 300;
     if (removed_.size() <= options_.max_removed) return;
     const row_id oldest = removed_.front();

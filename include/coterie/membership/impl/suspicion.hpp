@@ -18,8 +18,8 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
-template <class M>
-void basic_swim<M>::accuse(row_id id, std::uint32_t accuser, steady_time t, output& out) {
+template <class Lazy>
+void basic_swim<Lazy>::accuse(row_id id, std::uint32_t accuser, steady_time t, output& out) {
     const detail::member_row& row = rows_[id];
     if (row.state == member_state::alive) {
         believe(id, member_state::suspect, row.incarnation, accuser, t, out);
@@ -34,14 +34,14 @@ void basic_swim<M>::accuse(row_id id, std::uint32_t accuser, steady_time t, outp
     }
 }
 
-template <class M>
-void basic_swim<M>::end_suspicion(row_id id) {
+template <class Lazy>
+void basic_swim<Lazy>::end_suspicion(row_id id) {
     const std::uint32_t place = rows_[id].suspicion;
     if (const auto moved = suspicions_.end(place)) rows_[*moved].suspicion = place;
 }
 
-template <class M>
-detail::suspicion_terms basic_swim<M>::terms() const {
+template <class Lazy>
+detail::suspicion_terms basic_swim<Lazy>::terms() const {
     const std::size_t members = rows_.count_up();
     const nanoseconds least =
         suspicion_timeout(options_.suspicion_multiplier, members, options_.probe_interval);
@@ -52,8 +52,8 @@ detail::suspicion_terms basic_swim<M>::terms() const {
             .most = least * static_cast<std::int64_t>(options_.suspicion_max_multiplier)};
 }
 
-template <class M>
-void basic_swim<M>::judge_suspects(steady_time t, output& out) {
+template <class Lazy>
+void basic_swim<Lazy>::judge_suspects(steady_time t, output& out) {
     if (t < judge_from_) return;
     while (suspicions_.next_deadline().value_or(steady_time::max()) <= t) {
         const row_id late = suspicions_.first();

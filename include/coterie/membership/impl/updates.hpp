@@ -27,9 +27,9 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
-template <class M>
-expected<void, swim_errc> basic_swim<M>::receive(const std::string& from, const message& m,
-                                                 steady_time now, output& out) {
+template <class Lazy>
+expected<void, swim_errc> basic_swim<Lazy>::receive(const std::string& from, const message& m,
+                                                    steady_time now, output& out) {
     const steady_time t = notice_pause(now);
     // Where all are well, nobody needs to know who has sent a ping or gossip.
     const bool is_calm = is_everybody_alive() && doubts_.empty();
@@ -96,8 +96,8 @@ expected<void, swim_errc> basic_swim<M>::receive(const std::string& from, const 
 }
 
 // Most gossip has come before. That is found out for many pieces at a time, because each look waits for memory.
-template <class M>
-void basic_swim<M>::learn_news(const message& m, steady_time t, output& out) {
+template <class Lazy>
+void basic_swim<Lazy>::learn_news(const message& m, steady_time t, output& out) {
     struct piece {
         std::uint64_t hash;
         std::size_t begin;
@@ -123,8 +123,8 @@ void basic_swim<M>::learn_news(const message& m, steady_time t, output& out) {
 }
 
 // Returns: whether the same news can be left aside from now on.
-template <class M>
-bool basic_swim<M>::learn(const swim_news& n, const message& in, steady_time t, output& out) {
+template <class Lazy>
+bool basic_swim<Lazy>::learn(const swim_news& n, const message& in, steady_time t, output& out) {
     if (n.is == swim_news::kind::target) return false;
     if (n.is == swim_news::kind::broadcast) {
         learn_broadcast(n, t, out);
@@ -174,8 +174,8 @@ bool basic_swim<M>::learn(const swim_news& n, const message& in, steady_time t, 
     return true;
 }
 
-template <class M>
-bool basic_swim<M>::learn_of_stranger(const swim_news& n, steady_time t, output& out) {
+template <class Lazy>
+bool basic_swim<Lazy>::learn_of_stranger(const swim_news& n, steady_time t, output& out) {
     if (!is_up(n.state) || n.is != swim_news::kind::profile) return false;
     if (rows_.size() > options_.max_members && !forget_somebody()) {
         ++counts_.refused_members;
@@ -204,9 +204,9 @@ bool basic_swim<M>::learn_of_stranger(const swim_news& n, steady_time t, output&
     return true;
 }
 
-template <class M>
-void basic_swim<M>::learn_of_self(const swim_news& n, const message& in, steady_time t,
-                                  output& out) {
+template <class Lazy>
+void basic_swim<Lazy>::learn_of_self(const swim_news& n, const message& in, steady_time t,
+                                     output& out) {
     const detail::member_row& me = rows_[self];
     std::uint32_t other = 0;
     if (n.is == swim_news::kind::profile) {
@@ -258,8 +258,8 @@ void basic_swim<M>::learn_of_self(const swim_news& n, const message& in, steady_
     announce(t);
 }
 
-template <class M>
-void basic_swim<M>::learn_broadcast(const swim_news& n, steady_time t, output& out) {
+template <class Lazy>
+void basic_swim<Lazy>::learn_broadcast(const swim_news& n, steady_time t, output& out) {
     if (!broadcasts_.is_news(n.origin, n.number, t)) return;
     spread_broadcast({.member = std::string(n.name),
                       .origin = n.origin,
@@ -272,9 +272,9 @@ void basic_swim<M>::learn_broadcast(const swim_news& n, steady_time t, output& o
 }
 
 // Returns: what is new, if that matters to the application.
-template <class M>
-std::optional<swim_event_kind> basic_swim<M>::take_profile(row_id id, const swim_news& n,
-                                                           output& out) {
+template <class Lazy>
+std::optional<swim_event_kind> basic_swim<Lazy>::take_profile(row_id id, const swim_news& n,
+                                                              output& out) {
     detail::member_row& row = rows_[id];
     const bool is_newer = n.profile_incarnation > row.profile_incarnation;
     if (!is_newer) return std::nullopt;
@@ -302,9 +302,9 @@ std::optional<swim_event_kind> basic_swim<M>::take_profile(row_id id, const swim
 }
 
 // Requires: it overrides what is believed.
-template <class M>
-void basic_swim<M>::believe(row_id id, member_state state, std::uint64_t incarnation,
-                            std::uint32_t accuser, steady_time t, output& out) {
+template <class Lazy>
+void basic_swim<Lazy>::believe(row_id id, member_state state, std::uint64_t incarnation,
+                               std::uint32_t accuser, steady_time t, output& out) {
     detail::member_row& row = rows_[id];
     const member_state before = row.state;
     if (before == member_state::suspect) end_suspicion(id);

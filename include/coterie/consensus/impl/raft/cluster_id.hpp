@@ -25,8 +25,8 @@
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 // Stores what this node says of itself in its messages. No message leaves before that is durable.
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::save_identity(steady_time now, output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::save_identity(steady_time now, output& out) {
     // A longer promise from before the start stays on the disk until it has run out.
     const bool is_over = now >= saturating_add(started_at_, stored_promise_);
     stored_promise_ = is_over ? own_promise() : std::max(stored_promise_, own_promise());
@@ -38,24 +38,24 @@ void basic_raft<C, E, M>::save_identity(steady_time now, output& out) {
     identity_token_ = last_token_;
 }
 
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::draw_cluster_id(steady_time now, output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::draw_cluster_id(steady_time now, output& out) {
     cluster_id_ = rng(start_number_, "cluster", term_)() | 1;
     save_identity(now, out);
 }
 
 // A member that has an id refuses a leader without one, and responds with its id. So if all members follow this leader,
 // none has an id, and no earlier leader can give them one any more.
-template <replicable C, class E, class M>
-bool basic_raft<C, E, M>::may_draw_cluster_id(std::uint64_t shared_index) const noexcept {
+template <replicable C, class E>
+bool basic_raft<C, E>::may_draw_cluster_id(std::uint64_t shared_index) const noexcept {
     return cluster_id_ == 0 && disk_ != 0 &&
            std::all_of(peers_.begin(), peers_.end(), [&](const peer_progress& p) {
                return p.name == identity_.name || (p.reads_version_2 && p.match >= shared_index);
            });
 }
 
-template <replicable C, class E, class M>
-bool basic_raft<C, E, M>::is_own_cluster(const std::string& from, const message& m) const noexcept {
+template <replicable C, class E>
+bool basic_raft<C, E>::is_own_cluster(const std::string& from, const message& m) const noexcept {
     if (m.cluster != identity_.cluster) return false;
     if (m.cluster_id == cluster_id_) return true;
     // An empty log cannot conflict with any other, unless a snapshot is about to fill it.
@@ -71,9 +71,9 @@ bool basic_raft<C, E, M>::is_own_cluster(const std::string& from, const message&
 }
 
 // Requires: is_own_cluster.
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::learn_identity(std::size_t peer, const message& m, steady_time now,
-                                         output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::learn_identity(std::size_t peer, const message& m, steady_time now,
+                                      output& out) {
     if (peer != nobody) {
         peer_progress& p = peers_[peer];
         if (m.kind == raft_kind::heartbeat_answer)
@@ -90,9 +90,9 @@ void basic_raft<C, E, M>::learn_identity(std::size_t peer, const message& m, ste
 }
 
 // The response lets the sender report the conflict too, or adopt the id if it has none yet.
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::refuse_cluster(const std::string& from, const message& m, steady_time now,
-                                         output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::refuse_cluster(const std::string& from, const message& m, steady_time now,
+                                      output& out) {
     note_sighting(from, m, now, /*is_foreign=*/true);
     if (is_for_followers(m.kind) && from != identity_.name) introduce(from, now, out).yes = true;
     if (m.cluster == identity_.cluster && m.cluster_id == 0) return;
@@ -104,8 +104,8 @@ void basic_raft<C, E, M>::refuse_cluster(const std::string& from, const message&
 }
 
 // Every leader has all committed entries, unless a majority was restored from backups. Its log is then another history.
-template <replicable C, class E, class M>
-bool basic_raft<C, E, M>::has_reverted(const std::string& leader, const message& m, output& out) {
+template <replicable C, class E>
+bool basic_raft<C, E>::has_reverted(const std::string& leader, const message& m, output& out) {
     if (m.term == reverted_term_) return true;
     if (m.kind != raft_kind::append || m.index > commit_) return false;
     const std::uint64_t index = std::min(m.index + m.entries.size(), commit_);
@@ -120,9 +120,8 @@ bool basic_raft<C, E, M>::has_reverted(const std::string& leader, const message&
 
 // Tells a node this one's cluster and version, and the disk by which it is known here. The term 0 keeps it out of
 // the algorithm. `index` is 0 unless this node's log names disks, and `yes` says that it refuses the other's cluster.
-template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::introduce(const std::string& to, steady_time now, output& out)
-    -> message& {
+template <replicable C, class E>
+auto basic_raft<C, E>::introduce(const std::string& to, steady_time now, output& out) -> message& {
     message& m = send(to, raft_kind::heartbeat_answer, out);
     m.term = 0;
     m.index = latest_members().disks.empty() ? 0 : last_index();

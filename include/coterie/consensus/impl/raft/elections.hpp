@@ -28,8 +28,8 @@ namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 // Also who votes no longer by an entry that may not be committed: it can be the only one that has that entry, and that
 // the others may elect.
-template <replicable C, class E, class M>
-bool basic_raft<C, E, M>::may_campaign() const noexcept {
+template <replicable C, class E>
+bool basic_raft<C, E>::may_campaign() const noexcept {
     const bool is_voter =
         members_.counts(identity_.name) || counted_members().counts(identity_.name);
     return is_voter && !has_lost_disk() && last_index() >= lost_until_ && !arriving_.is_ready &&
@@ -38,21 +38,21 @@ bool basic_raft<C, E, M>::may_campaign() const noexcept {
 
 // The log of a new or restored cluster names no disks, so a voter that has lost its disk looks like one that is late.
 // Two such voters could elect each other while the third has acknowledged commands.
-template <replicable C, class E, class M>
-bool basic_raft<C, E, M>::needs_all_votes() const noexcept {
+template <replicable C, class E>
+bool basic_raft<C, E>::needs_all_votes() const noexcept {
     return disk_ != 0 && latest_members().disks.empty();
 }
 
 // Nobody else can lead. The others are gone by a committed entry: else one of them may still lead, and read by its
 // lease.
-template <replicable C, class E, class M>
-bool basic_raft<C, E, M>::is_alone() const noexcept {
+template <replicable C, class E>
+bool basic_raft<C, E>::is_alone() const noexcept {
     return may_campaign() && self_ != nobody && peers_.size() == 1 &&
            members_.members().size() == 1 && options_.steps_down_when_removed;
 }
 
-template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::campaign(steady_time now, output& out) -> result<void> {
+template <replicable C, class E>
+auto basic_raft<C, E>::campaign(steady_time now, output& out) -> result<void> {
     wake(now, out);
     if (role_ == raft_role::leader) return {};
     if (!may_campaign()) return unexpected(raft_errc::unknown_member);
@@ -64,9 +64,9 @@ auto basic_raft<C, E, M>::campaign(steady_time now, output& out) -> result<void>
 }
 
 // With `is_handed_over` the leader has asked for it: then nobody keeps its promise to that leader.
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::begin_election(raft_role as, bool is_handed_over, steady_time now,
-                                         output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::begin_election(raft_role as, bool is_handed_over, steady_time now,
+                                      output& out) {
     const bool is_real = as == raft_role::candidate;
     COTERIE_ASSERT(role_ != raft_role::leader && term_ < max_index);
     ++elections_;
@@ -94,9 +94,9 @@ void basic_raft<C, E, M>::begin_election(raft_role as, bool is_handed_over, stea
     if (!is_real) count_vote(self_, true, now, out);
 }
 
-template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::take_vote_request(const std::string& from, const message& m,
-                                            steady_time now, output& out) -> result<void> {
+template <replicable C, class E>
+auto basic_raft<C, E>::take_vote_request(const std::string& from, const message& m, steady_time now,
+                                         output& out) -> result<void> {
     const bool is_real = m.kind == raft_kind::vote;
     // The term of the request does not matter: a node can learn that term from any response.
     const bool is_bound = !(is_real && m.yes) && has_promised(from, now);
@@ -134,8 +134,8 @@ auto basic_raft<C, E, M>::take_vote_request(const std::string& from, const messa
 // Without PreVote, a node that cannot win raises its term at each timeout. A voter that its old configuration lacks hears
 // of that term only from a refusal. If that voter has the longer timeout, each of its requests is outdated, and nobody is
 // elected. So this node waits twice as long each time. The first two refusals may be chance.
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::let_candidate_catch_up(const message& request, steady_time now) {
+template <replicable C, class E>
+void basic_raft<C, E>::let_candidate_catch_up(const message& request, steady_time now) {
     const bool has_later_log =
         std::pair(request.log_term, request.index) > std::pair(last_term(), last_index());
     if (options_.pre_vote || !leader_.empty() || !has_later_log) return;
@@ -145,9 +145,9 @@ void basic_raft<C, E, M>::let_candidate_catch_up(const message& request, steady_
     election_at_ = std::max(election_at_, saturating_add(now, wait));
 }
 
-template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::answer_vote(const std::string& to, const message& asked,
-                                      persist_token after, output& out) -> message& {
+template <replicable C, class E>
+auto basic_raft<C, E>::answer_vote(const std::string& to, const message& asked, persist_token after,
+                                   output& out) -> message& {
     const bool is_real = asked.kind == raft_kind::vote;
     message& answer =
         send(to, is_real ? raft_kind::vote_answer : raft_kind::pre_vote_answer, out, after);
@@ -155,8 +155,8 @@ auto basic_raft<C, E, M>::answer_vote(const std::string& to, const message& aske
     return answer;
 }
 
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::count_vote(std::size_t peer, bool yes, steady_time now, output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::count_vote(std::size_t peer, bool yes, steady_time now, output& out) {
     if (peer == nobody) return;
     const auto node = static_cast<unsigned>(peer);
     if ((yes ? refused_ : granted_).contains(node)) return;
@@ -164,8 +164,8 @@ void basic_raft<C, E, M>::count_vote(std::size_t peer, bool yes, steady_time now
     judge_election(now, out);
 }
 
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::judge_election(steady_time now, output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::judge_election(steady_time now, output& out) {
     vote_result standing = quorums_.votes(granted_, refused_);
     if (needs_all_votes() && standing == vote_result::won &&
         !quorums_.voters().is_subset_of(granted_))
@@ -176,8 +176,8 @@ void basic_raft<C, E, M>::judge_election(steady_time now, output& out) {
     begin_election(raft_role::candidate, false, now, out);
 }
 
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::lead(steady_time now, output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::lead(steady_time now, output& out) {
     COTERIE_ASSERT(role_ == raft_role::candidate && vote_ == identity_.name);
     role_ = raft_role::leader;
     set_leader(identity_.name, out);
@@ -208,14 +208,14 @@ void basic_raft<C, E, M>::lead(steady_time now, output& out) {
     }
 }
 
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::forget_leader() noexcept {
+template <replicable C, class E>
+void basic_raft<C, E>::forget_leader() noexcept {
     if (options_.leases || role_ != raft_role::follower) return;
     leader_.clear();
 }
 
-template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::transfer_to(const std::string& node, steady_time now, output& out)
+template <replicable C, class E>
+auto basic_raft<C, E>::transfer_to(const std::string& node, steady_time now, output& out)
     -> result<void> {
     wake(now, out);
     if (role_ != raft_role::leader) return unexpected(why_not_leader());
@@ -230,8 +230,8 @@ auto basic_raft<C, E, M>::transfer_to(const std::string& node, steady_time now, 
 
 // Once it has all entries. From then on others may elect it at any time, even if this leader goes on, so there is no
 // lease until a later entry is committed. A node of 0.1.1 obeys whatever its log is, so then there is none in this term.
-template <replicable C, class E, class M>
-bool basic_raft<C, E, M>::hand_over_to(std::size_t peer, output& out) {
+template <replicable C, class E>
+bool basic_raft<C, E>::hand_over_to(std::size_t peer, output& out) {
     if (peers_[peer].name != successor_ || peers_[peer].match != last_index()) return false;
     const bool checks_log = cluster_id_ != 0 || peers_[peer].reads_version_2;
     handed_over_at_ = std::max(handed_over_at_, checks_log ? last_index() : max_index);

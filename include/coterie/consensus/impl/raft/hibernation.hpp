@@ -24,9 +24,9 @@
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 // Whoever has offered it for a while, and has heard from all since then, says no more.
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::take_agreement(std::size_t peer, const message& m, steady_time now,
-                                         output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::take_agreement(std::size_t peer, const message& m, steady_time now,
+                                      output& out) {
     if (!m.yes || offered_in_ == 0 || m.number < offered_in_) return;
     agreed_.insert(static_cast<unsigned>(peer));
     if (agreed_.size() + 1 < peers_.size()) return;
@@ -37,8 +37,8 @@ void basic_raft<C, E, M>::take_agreement(std::size_t peer, const message& m, ste
     heartbeat_at_ = steady_time::max();
 }
 
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::end_hibernation(steady_time now, output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::end_hibernation(steady_time now, output& out) {
     is_hibernating_ = false;
     if (role_ != raft_role::leader) return wait_for_leader(now);
     quorum_at_ = now;  // nobody was asked
@@ -51,8 +51,8 @@ void basic_raft<C, E, M>::end_hibernation(steady_time now, output& out) {
 }
 
 // A pre-vote for an empty log in the current term wakes its receiver, and nobody grants it.
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::wake_voters(output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::wake_voters(output& out) {
     // Any other node that was removed learns that from the responses, and the cluster's id if it has none.
     if (is_removed()) return;
     // Members of 0.3.0 never tell it, so it backs off and lets them hibernate.

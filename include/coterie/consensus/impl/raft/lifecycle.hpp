@@ -31,8 +31,8 @@
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 // They hold between any two calls, whatever peers have sent.
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::check_invariants() const noexcept {
+template <replicable C, class E>
+void basic_raft<C, E>::check_invariants() const noexcept {
     COTERIE_ASSERT(log_.first() <= applied_ + 1 && applied_ <= commit_ && commit_ <= last_index());
     COTERIE_ASSERT(durable_ <= last_index());
     COTERIE_ASSERT(acknowledged_.size() == peers_.size());
@@ -43,8 +43,8 @@ void basic_raft<C, E, M>::check_invariants() const noexcept {
     COTERIE_ASSERT(!is_hibernating_ || (reads_.empty() && successor_.empty()));
 }
 
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::start(steady_time now, output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::start(steady_time now, output& out) {
     note_start(now);
     // The disk may be a backup. Then later terms were used already, and equal terms would hide different entries.
     if (disk_ != 0 && last_index() > 0) skipped_terms_ = start_number_ >> 48;
@@ -62,8 +62,8 @@ void basic_raft<C, E, M>::start(steady_time now, output& out) {
     check_invariants();
 }
 
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::tick(steady_time now, output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::tick(steady_time now, output& out) {
     expire_reads(now, out);
     if (role_ == raft_role::leader) {
         tick_leader(now, out);
@@ -85,8 +85,8 @@ void basic_raft<C, E, M>::tick(steady_time now, output& out) {
     COTERIE_ASSERT(next_deadline().value_or(steady_time::max()) >= now);
 }
 
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::tick_leader(steady_time now, output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::tick_leader(steady_time now, output& out) {
     if (is_hibernating_) return;
     if (options_.check_quorum || options_.leases) {
         if (now >= saturating_add(quorum_at_, options_.election_timeout))
@@ -110,8 +110,8 @@ void basic_raft<C, E, M>::tick_leader(steady_time now, output& out) {
     change_by_itself(now, out);
 }
 
-template <replicable C, class E, class M>
-std::optional<steady_time> basic_raft<C, E, M>::next_deadline() const noexcept {
+template <replicable C, class E>
+std::optional<steady_time> basic_raft<C, E>::next_deadline() const noexcept {
     steady_time next = role_ == raft_role::leader ? heartbeat_at_ : election_at_;
     // Reads expire in the order in which they came.
     for (const waiting_read& r : reads_) {

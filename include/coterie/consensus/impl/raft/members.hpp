@@ -36,15 +36,15 @@
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 // The configuration that counts: the last one in the log, but for what a leader changes itself.
-template <replicable C, class E, class M>
-const configuration& basic_raft<C, E, M>::counted_members() const noexcept {
+template <replicable C, class E>
+const configuration& basic_raft<C, E>::counted_members() const noexcept {
     const bool has_applied_old = applied_ + 1 >= first_of_term_;
     return role_ == raft_role::leader && has_applied_old ? members_ : latest_members();
 }
 
 // The leader has applied a configuration, or several.
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::lead_members(steady_time now, output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::lead_members(steady_time now, output& out) {
     for (const peer_progress& p : peers_) tell_if_removed(p.name, now, out);
     use_members(now);
     // A response to an earlier round may come from a disk that these members have replaced.
@@ -65,8 +65,8 @@ void basic_raft<C, E, M>::lead_members(steady_time now, output& out) {
 }
 
 // Has the voter with the longest log start an election. Unlike a transfer, it waits for nothing, so the leader may step down.
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::name_successor(steady_time now, output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::name_successor(steady_time now, output& out) {
     const auto rank = [&](const peer_progress& p) {
         const bool keeps_up = p.state == progress_state::replicate && is_recent(p.heard_at, now);
         return std::tuple(!p.is_learner, keeps_up, p.next, p.match, p.offer.priority);
@@ -81,22 +81,22 @@ void basic_raft<C, E, M>::name_successor(steady_time now, output& out) {
 
 // The first disks bind a leader before it has applied them. The others may have elected another leader by that entry,
 // and a voter that has lost its disk since then would help this one to commit too.
-template <replicable C, class E, class M>
-bool basic_raft<C, E, M>::names_disk_of(const std::string& node) const noexcept {
+template <replicable C, class E>
+bool basic_raft<C, E>::names_disk_of(const std::string& node) const noexcept {
     const configuration& binding = members_.disks.empty() ? latest_members() : counted_members();
     return detail::disk_number(binding, node) != 0;
 }
 
 // Whether the log says that this node had another disk.
-template <replicable C, class E, class M>
-bool basic_raft<C, E, M>::has_lost_disk() const noexcept {
+template <replicable C, class E>
+bool basic_raft<C, E>::has_lost_disk() const noexcept {
     const std::uint64_t known = detail::disk_number(latest_members(), identity_.name);
     return disk_ != 0 && known != 0 && known != disk_;
 }
 
 // The last configuration in the log from an index on, or null.
-template <replicable C, class E, class M>
-const configuration* basic_raft<C, E, M>::members_from(std::uint64_t index) const noexcept {
+template <replicable C, class E>
+const configuration* basic_raft<C, E>::members_from(std::uint64_t index) const noexcept {
     const auto& marks = log_.marks();
     for (auto mark = marks.rbegin(); mark != marks.rend() && mark->index >= index; ++mark)
         if (mark->kind == entry_kind::members) return &mark->members;
@@ -104,15 +104,15 @@ const configuration* basic_raft<C, E, M>::members_from(std::uint64_t index) cons
 }
 
 // The last configuration in the log, whether it counts already or not.
-template <replicable C, class E, class M>
-const configuration& basic_raft<C, E, M>::latest_members() const noexcept {
+template <replicable C, class E>
+const configuration& basic_raft<C, E>::latest_members() const noexcept {
     const configuration* const later = members_from(applied_ + 1);
     return later == nullptr ? members_ : *later;
 }
 
-template <replicable C, class E, class M>
-std::uint64_t basic_raft<C, E, M>::append_members(configuration members, steady_time now,
-                                                  output& out) {
+template <replicable C, class E>
+std::uint64_t basic_raft<C, E>::append_members(configuration members, steady_time now,
+                                               output& out) {
     // Otherwise two configurations in use could be more than one step apart.
     COTERIE_ASSERT(!options_.checks_changes || last_index() == 0 ||
                    (has_committed_in_term() && members_from(applied_ + 1) == nullptr));
@@ -121,9 +121,9 @@ std::uint64_t basic_raft<C, E, M>::append_members(configuration members, steady_
                       out);
 }
 
-template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::change_members(std::span<const member_change> changes, change_path path,
-                                         steady_time now, output& out) -> result<std::uint64_t> {
+template <replicable C, class E>
+auto basic_raft<C, E>::change_members(std::span<const member_change> changes, change_path path,
+                                      steady_time now, output& out) -> result<std::uint64_t> {
     wake(now, out);
     if (const auto free = check_change(); !free.has_value()) return unexpected(free.error());
     std::vector<member_change> all(changes.begin(), changes.end());
@@ -144,8 +144,8 @@ auto basic_raft<C, E, M>::change_members(std::span<const member_change> changes,
     return append_members(*std::move(next), now, out);
 }
 
-template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::check_added(std::span<const member_change> changes, steady_time now) const
+template <replicable C, class E>
+auto basic_raft<C, E>::check_added(std::span<const member_change> changes, steady_time now) const
     -> result<void> {
     for (const member_change& c : changes) {
         // A change that also removes the node replaces its disk.
@@ -158,8 +158,8 @@ auto basic_raft<C, E, M>::check_added(std::span<const member_change> changes, st
     return {};
 }
 
-template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::leave_joint(steady_time now, output& out) -> result<std::uint64_t> {
+template <replicable C, class E>
+auto basic_raft<C, E>::leave_joint(steady_time now, output& out) -> result<std::uint64_t> {
     wake(now, out);
     if (const auto free = check_change(); !free.has_value()) return unexpected(free.error());
     auto next = consensus::leave_joint(latest_members());
@@ -169,8 +169,8 @@ auto basic_raft<C, E, M>::leave_joint(steady_time now, output& out) -> result<st
 
 // What a leader changes without being asked: it ends a joint state, writes down the disks of new members, and draws the
 // id of a cluster that has none.
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::change_by_itself(steady_time now, output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::change_by_itself(steady_time now, output& out) {
     const bool leaves = members_.is_joint() && members_.auto_leave;
     if (applied_ < pending_change_) return;
     if (leaves)
@@ -191,8 +191,8 @@ void basic_raft<C, E, M>::change_by_itself(steady_time now, output& out) {
 
 // Makes a member that has come back with an empty disk a learner. Requires: it has a `new_disk`. Returns: whether
 // it does.
-template <replicable C, class E, class M>
-bool basic_raft<C, E, M>::relearn(const peer_progress& p, steady_time now, output& out) {
+template <replicable C, class E>
+bool basic_raft<C, E>::relearn(const peer_progress& p, steady_time now, output& out) {
     if (options_.on_lost_disk != lost_disk::relearns || members_.is_joint() ||
         members_.disk_of(p.name) == nullptr || !check_change().has_value())
         return false;
@@ -203,9 +203,9 @@ bool basic_raft<C, E, M>::relearn(const peer_progress& p, steady_time now, outpu
     return true;
 }
 
-template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::force_members(std::vector<std::string> voters, steady_time now,
-                                        output& out) -> result<void> {
+template <replicable C, class E>
+auto basic_raft<C, E>::force_members(std::vector<std::string> voters, steady_time now, output& out)
+    -> result<void> {
     std::sort(voters.begin(), voters.end());
     configuration forced{.voters = std::move(voters), .version = latest_members().version};
     if (!forced.is_voter(identity_.name) || !forced.validate().has_value() || term_ >= max_index)

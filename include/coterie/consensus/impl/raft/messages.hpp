@@ -23,9 +23,9 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
-template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::send(const std::string& to, raft_kind kind, output& out,
-                               persist_token after) -> message& {
+template <replicable C, class E>
+auto basic_raft<C, E>::send(const std::string& to, raft_kind kind, output& out, persist_token after)
+    -> message& {
     auto& sent = out.messages.add();
     sent.to = to;
     sent.after = identity_token_ > durable_token_ ? std::max(after, identity_token_) : after;
@@ -42,9 +42,9 @@ auto basic_raft<C, E, M>::send(const std::string& to, raft_kind kind, output& ou
     return m;
 }
 
-template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::check_sender(const std::string& from, const message& m, steady_time now,
-                                       output& out) -> result<std::size_t> {
+template <replicable C, class E>
+auto basic_raft<C, E>::check_sender(const std::string& from, const message& m, steady_time now,
+                                    output& out) -> result<std::size_t> {
     if (!is_own_cluster(from, m)) {
         refuse_cluster(from, m, now, out);
         return unexpected(raft_errc::other_cluster);
@@ -73,9 +73,9 @@ auto basic_raft<C, E, M>::check_sender(const std::string& from, const message& m
 }
 
 // What no correct node sends is found before it has changed anything.
-template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::check_message(const std::string& from, std::size_t peer,
-                                        const message& m) const -> result<void> {
+template <replicable C, class E>
+auto basic_raft<C, E>::check_message(const std::string& from, std::size_t peer,
+                                     const message& m) const -> result<void> {
     if (m.log_term > m.term) return unexpected(raft_errc::contradiction);
     switch (m.kind) {
         case raft_kind::pre_vote:
@@ -104,9 +104,9 @@ auto basic_raft<C, E, M>::check_message(const std::string& from, std::size_t pee
     return {};
 }
 
-template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::receive(const std::string& from, const message& m, steady_time now,
-                                  output& out) -> result<void> {
+template <replicable C, class E>
+auto basic_raft<C, E>::receive(const std::string& from, const message& m, steady_time now,
+                               output& out) -> result<void> {
     if (m.kind == raft_kind::notice) return take_notice(from, m, now, out);
     const result<std::size_t> peer = check_sender(from, m, now, out);
     if (!peer.has_value()) return refuse(peer.error());
@@ -153,9 +153,9 @@ auto basic_raft<C, E, M>::receive(const std::string& from, const message& m, ste
     return taken;
 }
 
-template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::take(const std::string& from, std::size_t peer, const message& m,
-                               steady_time now, output& out) -> result<void> {
+template <replicable C, class E>
+auto basic_raft<C, E>::take(const std::string& from, std::size_t peer, const message& m,
+                            steady_time now, output& out) -> result<void> {
     if (is_from_leader(m)) hear_leader(from, now, out);
     const bool is_for_leader = m.kind == raft_kind::append_answer ||
                                m.kind == raft_kind::heartbeat_answer ||
@@ -208,8 +208,8 @@ auto basic_raft<C, E, M>::take(const std::string& from, std::size_t peer, const 
 
 // Who is behind has to learn of the new term: a leader that was cut off steps down, and a node that asks for votes
 // comes up with the others.
-template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::take_outdated(const std::string& from, const message& m, output& out)
+template <replicable C, class E>
+auto basic_raft<C, E>::take_outdated(const std::string& from, const message& m, output& out)
     -> result<void> {
     const auto respond = [&](raft_kind kind) -> message& {
         message& response = send(from, kind, out, ballot_written());

@@ -23,8 +23,8 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
-template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::make_notice(notice_kind kind, std::uint64_t number) const -> notice {
+template <replicable C, class E>
+auto basic_raft<C, E>::make_notice(notice_kind kind, std::uint64_t number) const -> notice {
     notice n;
     n.kind = kind;
     n.number = number;
@@ -39,14 +39,14 @@ auto basic_raft<C, E, M>::make_notice(notice_kind kind, std::uint64_t number) co
 }
 
 // Without a cluster id, a notice of another cluster could pass for one of this cluster.
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::send_notice(const std::string& to, const notice& n, output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::send_notice(const std::string& to, const notice& n, output& out) {
     if (cluster_id_ != 0) send(to, raft_kind::notice, out).part = encode(n);
 }
 
-template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::take_notice(const std::string& from, const message& m, steady_time now,
-                                      output& out) -> result<void> {
+template <replicable C, class E>
+auto basic_raft<C, E>::take_notice(const std::string& from, const message& m, steady_time now,
+                                   output& out) -> result<void> {
     if (cluster_id_ == 0) return {};
     if (m.cluster != identity_.cluster || m.cluster_id != cluster_id_)
         return refuse(raft_errc::other_cluster);
@@ -78,14 +78,14 @@ auto basic_raft<C, E, M>::take_notice(const std::string& from, const message& m,
 
 // --- reports ---------------------------------------------------------------------------------------
 
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::inquire(const std::string& node, steady_time now, output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::inquire(const std::string& node, steady_time now, output& out) {
     send_notice(node, make_notice(notice_kind::inquiry, clock_value(now)), out);
 }
 
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::take_report(std::size_t peer, const message& m, const notice& n,
-                                      steady_time now) {
+template <replicable C, class E>
+void basic_raft<C, E>::take_report(std::size_t peer, const message& m, const notice& n,
+                                   steady_time now) {
     // The inquiry may be that of an earlier process of this node.
     const std::uint64_t age = clock_value(now) - n.number;
     if (age > static_cast<std::uint64_t>((now - started_at_).count())) return;
@@ -100,8 +100,8 @@ void basic_raft<C, E, M>::take_report(std::size_t peer, const message& m, const 
 }
 
 // A follower that is too old cannot decode the appends, so they would never tell it the cluster's version.
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::tell_version(std::size_t peer, steady_time now, output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::tell_version(std::size_t peer, steady_time now, output& out) {
     const peer_progress& p = peers_[peer];
     if (members_.version == 0 || is_recent(p.moved_at, now) || is_recent(p.report.asked_at, now))
         return;
@@ -111,8 +111,8 @@ void basic_raft<C, E, M>::tell_version(std::size_t peer, steady_time now, output
 // --- removals --------------------------------------------------------------------------------------
 
 // A follower that is behind could take a new member for a former one, so it says nothing.
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::tell_if_removed(const std::string& node, steady_time now, output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::tell_if_removed(const std::string& node, steady_time now, output& out) {
     if (node == leader_ || members_.contains(node) || latest_members().contains(node)) return;
     if (role_ == raft_role::leader || read_stale(options_.election_timeout, now).has_value())
         send_notice(node, make_notice(notice_kind::removal), out);
@@ -120,8 +120,8 @@ void basic_raft<C, E, M>::tell_if_removed(const std::string& node, steady_time n
 
 // A node that a committed configuration lacks counts again only after it has stored the entry that adds it. So no
 // quorum needs it as a candidate until `use_members` sees that entry.
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::take_removal(const notice& n, steady_time now, output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::take_removal(const notice& n, steady_time now, output& out) {
     // An empty node is being repaired or added, and may still change its cluster.
     if (last_index() == 0) return;
     if (is_removed() || n.members.contains(identity_.name) || is_member_after(n)) return;
@@ -134,8 +134,8 @@ void basic_raft<C, E, M>::take_removal(const notice& n, steady_time now, output&
 }
 
 // The terms come first, because an entry of an earlier term than a committed one is never committed after it.
-template <replicable C, class E, class M>
-bool basic_raft<C, E, M>::is_member_after(const notice& removal) const noexcept {
+template <replicable C, class E>
+bool basic_raft<C, E>::is_member_after(const notice& removal) const noexcept {
     std::uint64_t index = applied_;
     for (const entry_mark& mark : log_.marks())
         if (mark.kind == entry_kind::members) index = std::max(index, mark.index);
@@ -145,8 +145,8 @@ bool basic_raft<C, E, M>::is_member_after(const notice& removal) const noexcept 
 
 // --- forwarded changes -----------------------------------------------------------------------------
 
-template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::begin_change(const notice& request, steady_time now, output& out)
+template <replicable C, class E>
+auto basic_raft<C, E>::begin_change(const notice& request, steady_time now, output& out)
     -> result<std::uint64_t> {
     wake(now, out);
     if (const auto free = check_change(); !free.has_value()) return unexpected(free.error());
@@ -161,9 +161,9 @@ auto basic_raft<C, E, M>::begin_change(const notice& request, steady_time now, o
     return append_members(std::move(raised), now, out);
 }
 
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::take_change_request(const std::string& from, const notice& request,
-                                              steady_time now, output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::take_change_request(const std::string& from, const notice& request,
+                                           steady_time now, output& out) {
     if (request.ticket == next_ticket_) {
         ++next_ticket_;
         detail::change_outcome outcome{.ticket = request.ticket, .request = request.number};

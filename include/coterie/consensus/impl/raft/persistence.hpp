@@ -20,15 +20,15 @@
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 // Where the disk is far behind, the last writes are known to be durable together.
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::add_write() {
+template <replicable C, class E>
+void basic_raft<C, E>::add_write() {
     if (writes_.size() == most_writes) writes_.pop_back();
     writes_.push_back({last_token_, last_index()});
 }
 
 // What is asked for on one output becomes one record.
-template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::begin_record(output& out) -> record& {
+template <replicable C, class E>
+auto basic_raft<C, E>::begin_record(output& out) -> record& {
     if (writes_.empty() || out.records.empty() || out.records.back().token != last_token_) {
         auto& request = out.records.add();
         request.token = ++last_token_;
@@ -44,15 +44,15 @@ auto basic_raft<C, E, M>::begin_record(output& out) -> record& {
     return r;
 }
 
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::save_ballot(output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::save_ballot(output& out) {
     (void)begin_record(out);
     ballot_token_ = last_token_;
     positions_.add(last_token_, 0);
 }
 
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::save_entries(std::uint64_t begin, output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::save_entries(std::uint64_t begin, output& out) {
     const std::uint64_t last = last_index();
     entry_run<C>& saved = begin_record(out).entries;
     if (begin < saved.first())
@@ -65,8 +65,8 @@ void basic_raft<C, E, M>::save_entries(std::uint64_t begin, output& out) {
 }
 
 // Writes that are under way make durable what was there before, and not what takes its place.
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::cut(std::uint64_t next) noexcept {
+template <replicable C, class E>
+void basic_raft<C, E>::cut(std::uint64_t next) noexcept {
     if (next >= log_.next()) return;
     COTERIE_ASSERT(role_ == raft_role::follower && next > commit_);
     waiting_bytes_ -= std::min(waiting_bytes_, detail::bytes_between(log_, next, log_.next()));
@@ -75,8 +75,8 @@ void basic_raft<C, E, M>::cut(std::uint64_t next) noexcept {
     for (write& w : writes_) w.last = std::min(w.last, next - 1);
 }
 
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::persisted(persist_token token, steady_time now, output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::persisted(persist_token token, steady_time now, output& out) {
     durable_token_ = std::max(durable_token_, token);
     auto done = writes_.begin();
     for (; done != writes_.end() && done->token <= token; ++done) durable_ = done->last;
@@ -94,8 +94,8 @@ void basic_raft<C, E, M>::persisted(persist_token token, steady_time now, output
     if (try_commit(now, out)) send_appends(now, out);
 }
 
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::replay(persist_token token, const record& r) {
+template <replicable C, class E>
+void basic_raft<C, E>::replay(persist_token token, const record& r) {
     last_token_ = durable_token_ = token;
     if (r.disk != 0) disk_ = r.disk;
     if (r.cluster_id != 0) {

@@ -19,16 +19,16 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::offer_to_lead(steady_time now, output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::offer_to_lead(steady_time now, output& out) {
     if (options_.priority == 0 || now < offer_at_ || is_stopping() || !may_campaign()) return;
     offer_at_ = saturating_add(now, options_.heartbeat_interval / 2);
     send_notice(leader_, make_notice(notice_kind::offer), out);
 }
 
 // A good follower can be a bad leader, as in a crash loop. So each term counts against its leader until one has lasted.
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::watch_leader(steady_time now) {
+template <replicable C, class E>
+void basic_raft<C, E>::watch_leader(steady_time now) {
     constexpr int lasting_timeouts = 60;
     const std::size_t peer = find(leader_);
     if (peer == nobody) return;
@@ -40,9 +40,8 @@ void basic_raft<C, E, M>::watch_leader(steady_time now) {
     if (now >= term_lasts_at_) peers_[peer].short_terms = 0;
 }
 
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::take_offer(std::size_t peer, const notice& n, steady_time now,
-                                     output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::take_offer(std::size_t peer, const notice& n, steady_time now, output& out) {
     constexpr std::uint64_t most_doublings = 10;
     const nanoseconds shortest_probation = 3 * options_.election_timeout;
     const auto is_offering = [&](const peer_progress& p) {

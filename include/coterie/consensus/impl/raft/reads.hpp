@@ -30,8 +30,8 @@ namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 // --- rounds ----------------------------------------------------------------------------------------
 
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::send_heartbeats(steady_time now, output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::send_heartbeats(steady_time now, output& out) {
     COTERIE_ASSERT(role_ == raft_role::leader && !is_hibernating_);
     ++round_;
     heartbeat_at_ = saturating_add(now, options_.heartbeat_interval);
@@ -73,9 +73,9 @@ void basic_raft<C, E, M>::send_heartbeats(steady_time now, output& out) {
     if (begins) judge_round(now, out);
 }
 
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::take_heartbeat_answer(std::size_t peer, const message& m, steady_time now,
-                                                output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::take_heartbeat_answer(std::size_t peer, const message& m, steady_time now,
+                                             output& out) {
     if (m.index == max_index) return;  // It is for an earlier term: see `take_outdated`.
     peer_progress& p = peers_[peer];
     if (m.number > p.match_round) p.new_disk = 0;  // It is back with its old disk.
@@ -110,8 +110,8 @@ void basic_raft<C, E, M>::take_heartbeat_answer(std::size_t peer, const message&
     if (m.index >= last_index() && now >= overdue_at) request_acknowledgement(p, out);
 }
 
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::judge_round(steady_time now, output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::judge_round(steady_time now, output& out) {
     if (!quorums_.is_commit_quorum(proving_.answered)) return;
     const round proven = std::exchange(proving_, {});
     quorum_at_ = now;
@@ -131,9 +131,9 @@ void basic_raft<C, E, M>::judge_round(steady_time now, output& out) {
     begin_reads(now, out);
 }
 
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::take_heartbeat(const std::string& from, const message& m, steady_time now,
-                                         output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::take_heartbeat(const std::string& from, const message& m, steady_time now,
+                                      output& out) {
     // The leader names what this node has acknowledged, but that may have been with another disk or a later copy of it.
     // An entry of the leader's own term proves all entries before it.
     const bool is_proven = last_term() == term_;
@@ -153,9 +153,9 @@ void basic_raft<C, E, M>::take_heartbeat(const std::string& from, const message&
 }
 
 // `shared` is the last entry that this node knows to be the leader's.
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::answer_heartbeat(const std::string& from, const message& m,
-                                           std::uint64_t shared, steady_time now, output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::answer_heartbeat(const std::string& from, const message& m,
+                                        std::uint64_t shared, steady_time now, output& out) {
     // Clocks of an earlier life of this node, or of a liar, are no moments of this one.
     const std::uint64_t age = clock_value(now) - m.clock;
     if (m.clock != 0 && age <= static_cast<std::uint64_t>((now - started_at_).count()) &&
@@ -179,8 +179,8 @@ void basic_raft<C, E, M>::answer_heartbeat(const std::string& from, const messag
 
 // --- reads -----------------------------------------------------------------------------------------
 
-template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::read(steady_time now, output& out) -> result<std::uint64_t> {
+template <replicable C, class E>
+auto basic_raft<C, E>::read(steady_time now, output& out) -> result<std::uint64_t> {
     wake(now, out);
     if (leader_.empty() || is_removed()) return unexpected(why_not_leader());
     if (reads_.size() >= options_.max_reads) return unexpected(raft_errc::busy);
@@ -195,8 +195,8 @@ auto basic_raft<C, E, M>::read(steady_time now, output& out) -> result<std::uint
 }
 
 // One request stands for all reads up to its number. Reads that come while it is in flight share the next one.
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::ask_leader(steady_time now, output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::ask_leader(steady_time now, output& out) {
     if (reads_.empty() || reads_.back().is_confirmed) return;
     if (asked_read_ != 0 && now < saturating_add(asked_at_, options_.heartbeat_interval)) return;
     asked_read_ = reads_.back().number;
@@ -205,8 +205,8 @@ void basic_raft<C, E, M>::ask_leader(steady_time now, output& out) {
 }
 
 // Those that come while a round is under way have the next one in common.
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::begin_reads(steady_time now, output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::begin_reads(steady_time now, output& out) {
     if (role_ != raft_role::leader || proving_.number != 0) return;
     if (!has_committed_in_term()) return;
     const bool is_asked = std::any_of(reads_.begin(), reads_.end(), [](const waiting_read& r) {
@@ -215,15 +215,15 @@ void basic_raft<C, E, M>::begin_reads(steady_time now, output& out) {
     if (is_asked) send_heartbeats(now, out);
 }
 
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::end_read(std::uint64_t number, raft_event::kind how, output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::end_read(std::uint64_t number, raft_event::kind how, output& out) {
     if (number != probe_.read) return tell({.what = how, .index = number}, out);
     probe_.read = 0;
     if (how == raft_event::kind::readable) probe_.proven_at = probe_.began;
 }
 
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::release_reads(output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::release_reads(output& out) {
     reads_.erase_if([&](const waiting_read& r) {
         if (!r.is_confirmed) return false;
         if (r.from.empty()) {
@@ -240,14 +240,14 @@ void basic_raft<C, E, M>::release_reads(output& out) {
 }
 
 // Nobody will confirm these any more; and what an earlier leader has named may never be committed.
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::fail_reads(output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::fail_reads(output& out) {
     asked_read_ = 0;
     expire_reads(steady_time::max(), out);
 }
 
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::expire_reads(steady_time now, output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::expire_reads(steady_time now, output& out) {
     reads_.erase_if([&](const waiting_read& r) {
         if (is_certain(r) || now < r.ends_at) return false;
         if (r.from.empty()) end_read(r.number, raft_event::kind::read_failed, out);
@@ -255,9 +255,9 @@ void basic_raft<C, E, M>::expire_reads(steady_time now, output& out) {
     });
 }
 
-template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::take_read(const std::string& from, const message& m, steady_time now,
-                                    output& out) -> result<void> {
+template <replicable C, class E>
+auto basic_raft<C, E>::take_read(const std::string& from, const message& m, steady_time now,
+                                 output& out) -> result<void> {
     if (role_ != raft_role::leader || reads_.size() >= options_.max_reads) {
         send(from, raft_kind::read_answer, out).number = m.number;
         return {};
@@ -268,8 +268,8 @@ auto basic_raft<C, E, M>::take_read(const std::string& from, const message& m, s
     return {};
 }
 
-template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::take_read_answer(const message& m, steady_time now, output& out)
+template <replicable C, class E>
+auto basic_raft<C, E>::take_read_answer(const message& m, steady_time now, output& out)
     -> result<void> {
     if (role_ != raft_role::follower || leader_.empty() || m.number > last_read_) return {};
     for (waiting_read& r : reads_) {
@@ -287,16 +287,16 @@ auto basic_raft<C, E, M>::take_read_answer(const message& m, steady_time now, ou
     return {};
 }
 
-template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::read_by_lease(steady_time now) const -> result<void> {
+template <replicable C, class E>
+auto basic_raft<C, E>::read_by_lease(steady_time now) const -> result<void> {
     if (role_ != raft_role::leader) return unexpected(why_not_leader());
     if (!has_lease(now) || !has_committed_in_term() || applied_ < commit_)
         return unexpected(raft_errc::no_lease);
     return {};
 }
 
-template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::read_stale(std::chrono::nanoseconds max_age, steady_time now) const
+template <replicable C, class E>
+auto basic_raft<C, E>::read_stale(std::chrono::nanoseconds max_age, steady_time now) const
     -> result<void> {
     if (is_removed()) return unexpected(raft_errc::removed);
     if (fresh_clock_ == 0 || applied_ < fresh_commit_) return unexpected(raft_errc::too_old);

@@ -32,8 +32,8 @@ namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 // --- the leader ------------------------------------------------------------------------------------
 
 // Returns: the bytes that the commands take.
-template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::check_commands(std::span<const C> commands) -> result<std::size_t> {
+template <replicable C, class E>
+auto basic_raft<C, E>::check_commands(std::span<const C> commands) -> result<std::size_t> {
     if constexpr (checks_commands)
         for (const C& c : commands)
             if (const result<void> good = check_(c); !good.has_value())
@@ -52,8 +52,8 @@ auto basic_raft<C, E, M>::check_commands(std::span<const C> commands) -> result<
     return bytes;
 }
 
-template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::propose(std::span<const C> commands, steady_time now, output& out)
+template <replicable C, class E>
+auto basic_raft<C, E>::propose(std::span<const C> commands, steady_time now, output& out)
     -> result<std::uint64_t> {
     const result<std::size_t> bytes = role_ == raft_role::leader ? check_commands(commands) : 0;
     const result<std::uint64_t> index =
@@ -62,9 +62,9 @@ auto basic_raft<C, E, M>::propose(std::span<const C> commands, steady_time now, 
     return index;
 }
 
-template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::append_commands(std::span<const C> commands, std::size_t bytes,
-                                          steady_time now, output& out) -> result<std::uint64_t> {
+template <replicable C, class E>
+auto basic_raft<C, E>::append_commands(std::span<const C> commands, std::size_t bytes,
+                                       steady_time now, output& out) -> result<std::uint64_t> {
     wake(now, out);
     if (role_ != raft_role::leader || self_ == nobody) return unexpected(why_not_leader());
     if (!successor_.empty()) return unexpected(raft_errc::handing_over);
@@ -74,8 +74,8 @@ auto basic_raft<C, E, M>::append_commands(std::span<const C> commands, std::size
     return append_own([&](entry_run<C>& log) { log.push_all(term_, commands); }, now, out);
 }
 
-template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::forward(std::span<const C> commands, steady_time now, output& out)
+template <replicable C, class E>
+auto basic_raft<C, E>::forward(std::span<const C> commands, steady_time now, output& out)
     -> result<void> {
     wake(now, out);
     if (leader_.empty() || is_removed() || role_ == raft_role::leader)
@@ -98,9 +98,9 @@ auto basic_raft<C, E, M>::forward(std::span<const C> commands, steady_time now, 
 }
 
 // Returns: the index of the first entry that `push` has added.
-template <replicable C, class E, class M>
+template <replicable C, class E>
 template <class Push>
-std::uint64_t basic_raft<C, E, M>::append_own(Push&& push, steady_time now, output& out) {
+std::uint64_t basic_raft<C, E>::append_own(Push&& push, steady_time now, output& out) {
     COTERIE_ASSERT(role_ == raft_role::leader);
     wake(now, out);
     const std::uint64_t begin = log_.next();
@@ -112,8 +112,8 @@ std::uint64_t basic_raft<C, E, M>::append_own(Push&& push, steady_time now, outp
 }
 
 // Heartbeats are datagrams and entries go by a stream, so a quorum may respond and yet get no entry.
-template <replicable C, class E, class M>
-bool basic_raft<C, E, M>::is_stalled(steady_time now) const {
+template <replicable C, class E>
+bool basic_raft<C, E>::is_stalled(steady_time now) const {
     if (commit_ == last_index()) return false;
     quorum::node_set moving;
     for (unsigned i = 0; i < peers_.size(); ++i)
@@ -125,8 +125,8 @@ bool basic_raft<C, E, M>::is_stalled(steady_time now) const {
 
 // A follower that has all entries does not count as stalled, because its disk may only be slow. But its acknowledgement may
 // be lost, and the stream broken since. The leader would then neither commit nor step down, so it asks by a datagram.
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::request_acknowledgement(const peer_progress& p, output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::request_acknowledgement(const peer_progress& p, output& out) {
     message& m = send(p.name, raft_kind::append, out);
     m.index = last_index();
     m.log_term = term_of(m.index);
@@ -135,9 +135,9 @@ void basic_raft<C, E, M>::request_acknowledgement(const peer_progress& p, output
 }
 
 // Returns: whether something was sent.
-template <replicable C, class E, class M>
-bool basic_raft<C, E, M>::send_append(std::size_t peer, bool even_if_empty, steady_time now,
-                                      output& out) {
+template <replicable C, class E>
+bool basic_raft<C, E>::send_append(std::size_t peer, bool even_if_empty, steady_time now,
+                                   output& out) {
     peer_progress& p = peers_[peer];
     if (peer == self_ || p.is_paused || p.state == progress_state::snapshot) return false;
     COTERIE_ASSERT(role_ == raft_role::leader && p.match < p.next && p.next <= log_.next());
@@ -170,8 +170,8 @@ bool basic_raft<C, E, M>::send_append(std::size_t peer, bool even_if_empty, stea
 }
 
 // The last append to a follower, while it is still in the output.
-template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::unsent_append(const peer_progress& p, output& out) const noexcept
+template <replicable C, class E>
+auto basic_raft<C, E>::unsent_append(const peer_progress& p, output& out) const noexcept
     -> message* {
     if (p.message_at >= out.messages.size()) return nullptr;
     auto& last = out.messages[p.message_at];
@@ -181,8 +181,8 @@ auto basic_raft<C, E, M>::unsent_append(const peer_progress& p, output& out) con
     return is_it ? &last.message : nullptr;
 }
 
-template <replicable C, class E, class M>
-bool basic_raft<C, E, M>::extend_append(peer_progress& p, message& m, std::uint64_t end) {
+template <replicable C, class E>
+bool basic_raft<C, E>::extend_append(peer_progress& p, message& m, std::uint64_t end) {
     if (p.window.size() == 0) return false;
     const std::size_t more = detail::bytes_between(log_, p.next, end);
     if (detail::bytes_between(m.entries, m.entries.first(), m.entries.next()) + more >
@@ -196,9 +196,9 @@ bool basic_raft<C, E, M>::extend_append(peer_progress& p, message& m, std::uint6
     return true;
 }
 
-template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::take_append_answer(std::size_t peer, const message& m, steady_time now,
-                                             output& out) -> result<void> {
+template <replicable C, class E>
+auto basic_raft<C, E>::take_append_answer(std::size_t peer, const message& m, steady_time now,
+                                          output& out) -> result<void> {
     if (!m.yes) {
         take_refusal(peer, m, now, out);
         return {};
@@ -224,9 +224,9 @@ auto basic_raft<C, E, M>::take_append_answer(std::size_t peer, const message& m,
 }
 
 // It has another entry there, or none. Its answer names the last one that can be the same.
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::take_refusal(std::size_t peer, const message& m, steady_time now,
-                                       output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::take_refusal(std::size_t peer, const message& m, steady_time now,
+                                    output& out) {
     peer_progress& p = peers_[peer];
     const std::uint64_t refused = m.offset;
     if (p.state == progress_state::snapshot || refused <= p.match) return;
@@ -242,8 +242,8 @@ void basic_raft<C, E, M>::take_refusal(std::size_t peer, const message& m, stead
     (void)send_append(peer, true, now, out);
 }
 
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::acknowledge(std::size_t peer, std::uint64_t index) noexcept {
+template <replicable C, class E>
+void basic_raft<C, E>::acknowledge(std::size_t peer, std::uint64_t index) noexcept {
     peer_progress& p = peers_[peer];
     COTERIE_ASSERT(index <= last_index());
     p.match = std::max(p.match, index);
@@ -253,8 +253,8 @@ void basic_raft<C, E, M>::acknowledge(std::size_t peer, std::uint64_t index) noe
 }
 
 // Counting is enough for an entry of this term alone; it commits those before it (section 5.4.2).
-template <replicable C, class E, class M>
-bool basic_raft<C, E, M>::try_commit(steady_time now, output& out) {
+template <replicable C, class E>
+bool basic_raft<C, E>::try_commit(steady_time now, output& out) {
     COTERIE_ASSERT(role_ == raft_role::leader);
     const std::uint64_t index = std::min(quorums_.committed(acknowledged_), last_index());
     if (index <= commit_) return false;
@@ -265,8 +265,8 @@ bool basic_raft<C, E, M>::try_commit(steady_time now, output& out) {
     return true;
 }
 
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::set_commit(std::uint64_t index, output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::set_commit(std::uint64_t index, output& out) {
     if (index <= commit_) return;
     COTERIE_ASSERT(index <= last_index());
     waiting_bytes_ -= std::min(waiting_bytes_, detail::bytes_between(log_, commit_ + 1, index + 1));
@@ -275,16 +275,16 @@ void basic_raft<C, E, M>::set_commit(std::uint64_t index, output& out) {
     if (!is_told) tell({.what = raft_event::kind::committed, .index = index}, out);
 }
 
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::send_appends(steady_time now, output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::send_appends(steady_time now, output& out) {
     for (std::size_t i = 0, size = peers_.size(); i < size; ++i) {
         send_all(i, now, out);
         tell_commit(i, out);
     }
 }
 
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::tell_commit(std::size_t peer, output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::tell_commit(std::size_t peer, output& out) {
     peer_progress& p = peers_[peer];
     const std::uint64_t common = std::min(p.match, commit_);
     if (peer == self_ || p.told >= common) return;
@@ -298,9 +298,9 @@ void basic_raft<C, E, M>::tell_commit(std::size_t peer, output& out) {
 
 // What was on its way may be lost. Appends begin anew from what the follower is known to have; a probe finds the
 // parts of a snapshot that were lost.
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::stream_changed(const std::string& peer, stream_state state,
-                                         steady_time now, output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::stream_changed(const std::string& peer, stream_state state, steady_time now,
+                                      output& out) {
     const std::size_t at = find(peer);
     if (role_ != raft_role::leader || at == nobody || at == self_) return;
     peer_progress& p = peers_[at];
@@ -316,8 +316,8 @@ void basic_raft<C, E, M>::stream_changed(const std::string& peer, stream_state s
 
 // --- the follower ----------------------------------------------------------------------------------
 
-template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::check_entries(const message& m) const -> result<void> {
+template <replicable C, class E>
+auto basic_raft<C, E>::check_entries(const message& m) const -> result<void> {
     const entry_run<C>& e = m.entries;
     if (e.empty()) return {};
     const std::uint64_t first_term = e.term_at(e.first());
@@ -341,9 +341,9 @@ auto basic_raft<C, E, M>::check_entries(const message& m) const -> result<void> 
     return {};
 }
 
-template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::take_append(const std::string& from, const message& m, steady_time now,
-                                      output& out) -> result<void> {
+template <replicable C, class E>
+auto basic_raft<C, E>::take_append(const std::string& from, const message& m, steady_time now,
+                                   output& out) -> result<void> {
     if (m.index < commit_) {
         answer_append(from, commit_, out);
         return {};
@@ -380,8 +380,8 @@ auto basic_raft<C, E, M>::take_append(const std::string& from, const message& m,
 }
 
 // This node has all entries up to that one: the answer says so once they are on its disk.
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::answer_append(const std::string& to, std::uint64_t index, output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::answer_append(const std::string& to, std::uint64_t index, output& out) {
     const persist_token after = index <= durable_ ? ballot_written() : last_token_;
     message& answer = send(to, raft_kind::append_answer, out, after);
     answer.yes = true;
@@ -390,16 +390,16 @@ void basic_raft<C, E, M>::answer_append(const std::string& to, std::uint64_t ind
 
 // --- the application -------------------------------------------------------------------------------
 
-template <replicable C, class E, class M>
+template <replicable C, class E>
 template <std::invocable<std::uint64_t, const C&> F>
-void basic_raft<C, E, M>::apply(steady_time now, output& out, F&& f) {
+void basic_raft<C, E>::apply(steady_time now, output& out, F&& f) {
     // A configuration may commit more.
     while (applied_ < commit_) apply_before(commit_ + 1, now, out, f);
 }
 
-template <replicable C, class E, class M>
+template <replicable C, class E>
 template <class F>
-void basic_raft<C, E, M>::apply_before(std::uint64_t end, steady_time now, output& out, F& f) {
+void basic_raft<C, E>::apply_before(std::uint64_t end, steady_time now, output& out, F& f) {
     const auto& marks = log_.marks();
     auto mark = detail::has_marks_from(log_, applied_ + 1)
                     ? marks.begin() + static_cast<std::ptrdiff_t>(log_.marks_until(applied_))
@@ -411,8 +411,8 @@ void basic_raft<C, E, M>::apply_before(std::uint64_t end, steady_time now, outpu
     set_applied(end - 1, now, out);
 }
 
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::set_applied(std::uint64_t index, steady_time now, output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::set_applied(std::uint64_t index, steady_time now, output& out) {
     COTERIE_ASSERT(applied_ <= index && index <= commit_);
     const std::uint64_t before = std::exchange(applied_, index);
     // No event has come for what was committed while the application was at work.
@@ -427,8 +427,8 @@ void basic_raft<C, E, M>::set_applied(std::uint64_t index, steady_time now, outp
 }
 
 // Takes on the configurations among the entries that were applied after this one.
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::apply_members(std::uint64_t after, steady_time now, output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::apply_members(std::uint64_t after, steady_time now, output& out) {
     bool has_changed = false;
     for (std::size_t mark = log_.marks_until(after);
          mark < log_.marks().size() && log_.marks()[mark].index <= applied_; ++mark) {

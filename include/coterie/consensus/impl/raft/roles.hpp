@@ -21,9 +21,9 @@ namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 // Nobody leads, or this node follows somebody, in this term or in a later one. A follower that only hears of a new term
 // goes on to wait as before: else one that cannot win, and asks first each time, would keep those from asking who can.
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::follow(std::uint64_t term, const std::string& leader, steady_time now,
-                                 output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::follow(std::uint64_t term, const std::string& leader, steady_time now,
+                              output& out) {
     COTERIE_ASSERT(term >= term_);
     const bool is_new_term = term != term_;
     if (is_new_term) verified_ = 0;
@@ -38,8 +38,8 @@ void basic_raft<C, E, M>::follow(std::uint64_t term, const std::string& leader, 
     if (was != raft_role::follower || !leader.empty()) wait_for_leader(now);
 }
 
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::hear_leader(const std::string& from, steady_time now, output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::hear_leader(const std::string& from, steady_time now, output& out) {
     if (role_ != raft_role::follower) follow(term_, from, now, out);
     if (leader_.empty()) set_leader(from, out);
     skipped_terms_ = 0;
@@ -49,8 +49,8 @@ void basic_raft<C, E, M>::hear_leader(const std::string& from, steady_time now, 
         save_identity(now, out);
 }
 
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::restart_timers(steady_time now) noexcept {
+template <replicable C, class E>
+void basic_raft<C, E>::restart_timers(steady_time now) noexcept {
     const nanoseconds patience = election_at_ - silent_since_;
     silent_since_ = now;
     election_at_ = saturating_add(now, patience);
@@ -58,8 +58,8 @@ void basic_raft<C, E, M>::restart_timers(steady_time now) noexcept {
     if (options_.leases) promised_until_ = std::max(promised_until_, led_until_);
 }
 
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::set_leader(const std::string& leader, output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::set_leader(const std::string& leader, output& out) {
     if (leader_ == leader) return;
     leader_ = leader;
     overtaken_requests_ = 0;

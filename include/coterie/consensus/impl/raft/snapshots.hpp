@@ -33,16 +33,14 @@ namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 // --- on this node's disk ---------------------------------------------------------------------------
 
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::save_snapshot(std::vector<std::byte> state, steady_time now,
-                                        output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::save_snapshot(std::vector<std::byte> state, steady_time now, output& out) {
     compact(snapshot_of_applied(std::move(state)), false, now, out);
 }
 
 // The state of `s` may be that of an earlier entry. The term and the vote are always today's.
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::compact(raft_snapshot s, bool keeps_for_all, steady_time now,
-                                  output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::compact(raft_snapshot s, bool keeps_for_all, steady_time now, output& out) {
     const persist_token covers = positions_.cover(s.index);
     if (covers == 0) return;  // there is nothing that it would take the place of
     const std::uint64_t first = first_kept(s, keeps_for_all);
@@ -72,8 +70,8 @@ void basic_raft<C, E, M>::compact(raft_snapshot s, bool keeps_for_all, steady_ti
 
 // A follower that finds the entries after its snapshot gone needs another snapshot, and under steady writes it would
 // never catch up.
-template <replicable C, class E, class M>
-std::uint64_t basic_raft<C, E, M>::first_kept(const raft_snapshot& s, bool keeps_for_all) const {
+template <replicable C, class E>
+std::uint64_t basic_raft<C, E>::first_kept(const raft_snapshot& s, bool keeps_for_all) const {
     const std::uint64_t kept = std::min(options_.kept_entries, s.index);
     std::uint64_t first = std::max(s.index - kept + 1, log_.first());
     std::size_t bytes = detail::bytes_between(log_, first, s.index + 1);
@@ -94,8 +92,8 @@ std::uint64_t basic_raft<C, E, M>::first_kept(const raft_snapshot& s, bool keeps
 
 // --- to a follower ---------------------------------------------------------------------------------
 
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::begin_snapshot(std::size_t peer, steady_time now, output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::begin_snapshot(std::size_t peer, steady_time now, output& out) {
     // A node that was cut off with a snapshot that names no disks would not recognize its cluster once that has an id.
     // So it waits for a later snapshot, unless the entry with the disks cannot commit without it.
     if (disk_ != 0 && members_.disks.empty()) {
@@ -121,8 +119,8 @@ void basic_raft<C, E, M>::begin_snapshot(std::size_t peer, steady_time now, outp
 }
 
 // The follower has responded to a heartbeat.
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::continue_snapshot(std::size_t peer, steady_time now, output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::continue_snapshot(std::size_t peer, steady_time now, output& out) {
     peer_progress& p = peers_[peer];
     if (p.transfer.next() == 0) return begin_snapshot(peer, now, out);
     p.transfer.probe(
@@ -130,8 +128,8 @@ void basic_raft<C, E, M>::continue_snapshot(std::size_t peer, steady_time now, o
         [&](std::uint64_t offset, std::size_t size) { send_part(p, offset, size, out); });
 }
 
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::expire_snapshots(steady_time now, output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::expire_snapshots(steady_time now, output& out) {
     for (std::size_t i = 0; i < peers_.size(); ++i) {
         const peer_progress& p = peers_[i];
         const bool has_sent_all = p.transfer.next() == leaving_.bytes.size();
@@ -145,17 +143,17 @@ void basic_raft<C, E, M>::expire_snapshots(steady_time now, output& out) {
 }
 
 // The follower has acknowledged more entries than before.
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::end_snapshot(std::size_t peer) {
+template <replicable C, class E>
+void basic_raft<C, E>::end_snapshot(std::size_t peer) {
     peer_progress& p = peers_[peer];
     if (p.match + 1 < log_.first()) return;
     p.replicate();
     release_state();
 }
 
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::fail_snapshot(std::size_t peer, transfer_failure why, steady_time now,
-                                        output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::fail_snapshot(std::size_t peer, transfer_failure why, steady_time now,
+                                     output& out) {
     peer_progress& p = peers_[peer];
     p.transfer = {};
     p.catch_up_from = 0;
@@ -164,8 +162,8 @@ void basic_raft<C, E, M>::fail_snapshot(std::size_t peer, transfer_failure why, 
         tell({.what = raft_event::kind::snapshot_failed, .node = p.name}, out);
 }
 
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::decline_snapshot(transfer_failure why, steady_time now, output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::decline_snapshot(transfer_failure why, steady_time now, output& out) {
     is_state_wanted_ = false;
     if (role_ != raft_role::leader) return;
     for (std::size_t i = 0; i < peers_.size(); ++i) {
@@ -175,9 +173,9 @@ void basic_raft<C, E, M>::decline_snapshot(transfer_failure why, steady_time now
     }
 }
 
-template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::send_snapshot(std::span<const std::byte> state, steady_time now,
-                                        output& out) -> result<void> {
+template <replicable C, class E>
+auto basic_raft<C, E>::send_snapshot(std::span<const std::byte> state, steady_time now, output& out)
+    -> result<void> {
     is_state_wanted_ = false;
     if (role_ != raft_role::leader) return unexpected(raft_errc::not_leader);
     if (state.size() > options_.max_snapshot_bytes) {
@@ -198,8 +196,8 @@ auto basic_raft<C, E, M>::send_snapshot(std::span<const std::byte> state, steady
     return {};
 }
 
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::send_parts(std::size_t peer, steady_time now, output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::send_parts(std::size_t peer, steady_time now, output& out) {
     peer_progress& p = peers_[peer];
     p.catch_up_from = leaving_.index + 1;
     p.transfer.fill(
@@ -207,9 +205,9 @@ void basic_raft<C, E, M>::send_parts(std::size_t peer, steady_time now, output& 
         [&](std::uint64_t offset, std::size_t size) { send_part(p, offset, size, out); });
 }
 
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::send_part(peer_progress& p, std::uint64_t offset, std::size_t size,
-                                    output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::send_part(peer_progress& p, std::uint64_t offset, std::size_t size,
+                                 output& out) {
     p.part_at = offset;
     p.part_round = round_;
     message& m = send(p.name, raft_kind::snapshot, out);
@@ -222,9 +220,9 @@ void basic_raft<C, E, M>::send_part(peer_progress& p, std::uint64_t offset, std:
     writer(m.part).raw(part);
 }
 
-template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::take_snapshot_answer(std::size_t peer, const message& m, steady_time now,
-                                               output& out) -> result<void> {
+template <replicable C, class E>
+auto basic_raft<C, E>::take_snapshot_answer(std::size_t peer, const message& m, steady_time now,
+                                            output& out) -> result<void> {
     peer_progress& p = peers_[peer];
     if (p.state != progress_state::snapshot || p.transfer.next() == 0 ||
         m.index != leaving_.index || m.sum != leaving_.sum || m.offset >= leaving_.bytes.size())
@@ -244,8 +242,8 @@ auto basic_raft<C, E, M>::take_snapshot_answer(std::size_t peer, const message& 
 
 // --- from a leader ---------------------------------------------------------------------------------
 
-template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::check_part(const message& m) const -> result<void> {
+template <replicable C, class E>
+auto basic_raft<C, E>::check_part(const message& m) const -> result<void> {
     if (m.index <= commit_) return {};
     if (m.size > options_.max_snapshot_bytes + max_members_bytes)
         return unexpected(raft_errc::too_large);
@@ -255,9 +253,9 @@ auto basic_raft<C, E, M>::check_part(const message& m) const -> result<void> {
     return {};
 }
 
-template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::take_snapshot(const std::string& from, const message& m,
-                                        steady_time /*now*/, output& out) -> result<void> {
+template <replicable C, class E>
+auto basic_raft<C, E>::take_snapshot(const std::string& from, const message& m, steady_time /*now*/,
+                                     output& out) -> result<void> {
     if (m.index <= commit_) {
         answer_append(from, commit_, out);
         return {};
@@ -290,8 +288,8 @@ auto basic_raft<C, E, M>::take_snapshot(const std::string& from, const message& 
     return {};
 }
 
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::install_snapshot(steady_time now, output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::install_snapshot(steady_time now, output& out) {
     arriving_snapshot a = std::exchange(arriving_, {});
     if (!a.is_ready) return;
     rows_received_ = 0;

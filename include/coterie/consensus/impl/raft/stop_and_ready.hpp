@@ -20,9 +20,9 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
-template <replicable C, class E, class M>
-std::string basic_raft<C, E, M>::continue_stop(const stop_progress& stop, steady_time now,
-                                               output& out) {
+template <replicable C, class E>
+std::string basic_raft<C, E>::continue_stop(const stop_progress& stop, steady_time now,
+                                            output& out) {
     if (stop.stage == stop_stage::departing) return {};
     if (stop.stage == stop_stage::finishing) {
         // The others can commit a removal without this node, or while its entry is still in flight.
@@ -57,8 +57,8 @@ std::string basic_raft<C, E, M>::continue_stop(const stop_progress& stop, steady
 }
 
 // Asks one voter after another, because one that is stopping too ignores the request.
-template <replicable C, class E, class M>
-std::string basic_raft<C, E, M>::seek_successor(steady_time now, output& out) {
+template <replicable C, class E>
+std::string basic_raft<C, E>::seek_successor(steady_time now, output& out) {
     if (!successor_.empty() && is_recent(stopping_.asked_at, now))
         return successor_ + " has not taken over the leadership";
     successor_.clear();
@@ -81,8 +81,8 @@ std::string basic_raft<C, E, M>::seek_successor(steady_time now, output& out) {
     return peers_[best].name + " has not taken over the leadership";
 }
 
-template <replicable C, class E, class M>
-std::string basic_raft<C, E, M>::why_not_ready(steady_time since, steady_time now, output& out) {
+template <replicable C, class E>
+std::string basic_raft<C, E>::why_not_ready(steady_time since, steady_time now, output& out) {
     const std::optional<wait_cause> fault = own_fault(now);
     if (fault == wait_cause::removed) return describe(raft_errc::removed);
     if (fault == wait_cause::lost_disk)
@@ -107,8 +107,8 @@ std::string basic_raft<C, E, M>::why_not_ready(steady_time since, steady_time no
     return "this node has not caught up with the leader " + leader_;
 }
 
-template <replicable C, class E, class M>
-std::string basic_raft<C, E, M>::why_no_leader(steady_time now) const {
+template <replicable C, class E>
+std::string basic_raft<C, E>::why_no_leader(steady_time now) const {
     std::string text = "no leader is known";
     for (const peer_wait& wait : waits(now)) {
         if (wait.cause == wait_cause::founder)

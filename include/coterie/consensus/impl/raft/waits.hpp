@@ -22,15 +22,15 @@
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 // A pre-vote for the term 0 changes nothing at its receiver, and every release responds to it.
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::probe_node(const std::string& node, output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::probe_node(const std::string& node, output& out) {
     sightings_.watch(node);
     send(node, raft_kind::pre_vote, out).term = 0;
 }
 
 // Each vote that this node grants puts off its own election. Without PreVote it might then never ask who responds.
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::canvass_if_overdue(steady_time now, output& out) {
+template <replicable C, class E>
+void basic_raft<C, E>::canvass_if_overdue(steady_time now, output& out) {
     const steady_time last = std::max({started_at_, led_until_, canvassed_at_});
     if (disk_ == 0 || now < saturating_add(last, options_.election_timeout)) return;
     canvassed_at_ = now;
@@ -38,9 +38,9 @@ void basic_raft<C, E, M>::canvass_if_overdue(steady_time now, output& out) {
         if (p.name != identity_.name && !p.is_learner) probe_node(p.name, out);
 }
 
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::note_sighting(const std::string& from, const message& m, steady_time now,
-                                        bool is_foreign) {
+template <replicable C, class E>
+void basic_raft<C, E>::note_sighting(const std::string& from, const message& m, steady_time now,
+                                     bool is_foreign) {
     if (is_introduction(m) && m.yes) is_foreign = true;
     if (find(from) != nobody || sightings_.is_watched(from))
         sightings_.watch(from) = {.at = now,
@@ -52,9 +52,9 @@ void basic_raft<C, E, M>::note_sighting(const std::string& from, const message& 
 }
 
 // Returns why a node that was seen at `since` or later can take no part.
-template <replicable C, class E, class M>
-std::optional<wait_cause> basic_raft<C, E, M>::fault_of(const std::string& node,
-                                                        steady_time since) const {
+template <replicable C, class E>
+std::optional<wait_cause> basic_raft<C, E>::fault_of(const std::string& node,
+                                                     steady_time since) const {
     const detail::sighting seen = sightings_.of(node);
     const std::size_t peer = find(node);
     // The node has replicated since then, so the message was a late one.
@@ -68,8 +68,8 @@ std::optional<wait_cause> basic_raft<C, E, M>::fault_of(const std::string& node,
 }
 
 // Returns what keeps this node itself out of its cluster. An empty node knows that only from the others' introductions.
-template <replicable C, class E, class M>
-std::optional<wait_cause> basic_raft<C, E, M>::own_fault(steady_time now) const {
+template <replicable C, class E>
+std::optional<wait_cause> basic_raft<C, E>::own_fault(steady_time now) const {
     if (is_removed()) return wait_cause::removed;
     const bool is_told = last_index() == 0 && known_as_.at >= lately(now);
     if (has_lost_disk() || (is_told && known_as_.disk != 0 && known_as_.disk != disk_))
@@ -80,8 +80,8 @@ std::optional<wait_cause> basic_raft<C, E, M>::own_fault(steady_time now) const 
     return std::nullopt;
 }
 
-template <replicable C, class E, class M>
-std::vector<peer_wait> basic_raft<C, E, M>::waits(steady_time now) const {
+template <replicable C, class E>
+std::vector<peer_wait> basic_raft<C, E>::waits(steady_time now) const {
     if (const auto fault = own_fault(now)) return {{.peer = identity_.name, .cause = *fault}};
     if (refuses_leader()) return {{.peer = reverted_leader_, .cause = wait_cause::log_reverted}};
 
@@ -121,8 +121,8 @@ std::vector<peer_wait> basic_raft<C, E, M>::waits(steady_time now) const {
 }
 
 // A status has no time. A node without a leader asks anew at each election timeout, so the last one stands in for it.
-template <replicable C, class E, class M>
-std::vector<std::string> basic_raft<C, E, M>::awaited_voters() const {
+template <replicable C, class E>
+std::vector<std::string> basic_raft<C, E>::awaited_voters() const {
     std::vector<std::string> names;
     if (!leader_.empty()) return names;
     for (const peer_wait& wait : waits(silent_since_))

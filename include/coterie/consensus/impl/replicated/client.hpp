@@ -25,9 +25,9 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
-template <replicable_machine S, class M>
-auto basic_replicated<S, M>::submit(std::span<const typename S::command> commands, steady_time now,
-                                    output& out) -> result<std::uint64_t> {
+template <replicable_machine S>
+auto basic_replicated<S>::submit(std::span<const typename S::command> commands, steady_time now,
+                                 output& out) -> result<std::uint64_t> {
     if (stopped_by_) return unexpected(*stopped_by_);
     if (raft_.is_removed()) return unexpected(raft_errc::removed);
     if (commands.size() > options_.max_under_way) return unexpected(raft_errc::too_large);
@@ -52,10 +52,9 @@ auto basic_replicated<S, M>::submit(std::span<const typename S::command> command
 }
 
 // `bytes` counts these commands and those that are in flight.
-template <replicable_machine S, class M>
-auto basic_replicated<S, M>::enqueue(std::span<const typename S::command> commands,
-                                     std::size_t bytes, steady_time now, output& out)
-    -> result<std::uint64_t> {
+template <replicable_machine S>
+auto basic_replicated<S>::enqueue(std::span<const typename S::command> commands, std::size_t bytes,
+                                  steady_time now, output& out) -> result<std::uint64_t> {
     const std::size_t before = requests_.size();
     const std::uint64_t number = first_ + (before - begin_);
     for (const auto& c : commands) requests_.push_back({c});
@@ -79,8 +78,8 @@ auto basic_replicated<S, M>::enqueue(std::span<const typename S::command> comman
     return number;
 }
 
-template <replicable_machine S, class M>
-auto basic_replicated<S, M>::pass_on(std::span<const entry> entries, steady_time now, output& out)
+template <replicable_machine S>
+auto basic_replicated<S>::pass_on(std::span<const entry> entries, steady_time now, output& out)
     -> std::optional<raft_errc> {
     if (retry_at_ == steady_time::max()) wait_for_answers(now);
     if (raft_.role() != raft_role::leader) {
@@ -95,8 +94,8 @@ auto basic_replicated<S, M>::pass_on(std::span<const entry> entries, steady_time
 }
 
 // All that have no answer. What the leader has no room for comes later.
-template <replicable_machine S, class M>
-void basic_replicated<S, M>::send_requests(steady_time now, output& out) {
+template <replicable_machine S>
+void basic_replicated<S>::send_requests(steady_time now, output& out) {
     must_send_ = false;
     if (session_ == 0) return open_session(now, out);
     sent_.clear();
@@ -118,16 +117,16 @@ void basic_replicated<S, M>::send_requests(steady_time now, output& out) {
     if (!sent_.empty()) pass_on(sent_, now, out);
 }
 
-template <replicable_machine S, class M>
-void basic_replicated<S, M>::wait_for_answers(steady_time now) noexcept {
+template <replicable_machine S>
+void basic_replicated<S>::wait_for_answers(steady_time now) noexcept {
     retry_at_ = saturating_add(now, patience_);
     waited_for_ = first_;
 }
 
 // While the oldest command gets its answer each time, none is sent again. If it does not, all are, and then there is
 // more and more time: on a slow network they would only stand in the way of each other.
-template <replicable_machine S, class M>
-void basic_replicated<S, M>::retry(steady_time now) noexcept {
+template <replicable_machine S>
+void basic_replicated<S>::retry(steady_time now) noexcept {
     if (begin_ == requests_.size()) {
         retry_at_ = steady_time::max();
     } else if (first_ > waited_for_) {
@@ -140,21 +139,21 @@ void basic_replicated<S, M>::retry(steady_time now) noexcept {
     }
 }
 
-template <replicable_machine S, class M>
-void basic_replicated<S, M>::open_session(steady_time now, output& out) {
+template <replicable_machine S>
+void basic_replicated<S>::open_session(steady_time now, output& out) {
     if (asked_by_ == 0) asked_by_ = random_() | 1;
     const entry e{.sequence = asked_by_, .acknowledged = options_.max_sessions};
     pass_on(std::span(&e, 1), now, out);
 }
 
-template <replicable_machine S, class M>
-auto basic_replicated<S, M>::find(std::uint64_t number) noexcept -> request* {
+template <replicable_machine S>
+auto basic_replicated<S>::find(std::uint64_t number) noexcept -> request* {
     const bool is_there = number >= first_ && number - first_ < requests_.size() - begin_;
     return is_there ? &requests_[begin_ + static_cast<std::size_t>(number - first_)] : nullptr;
 }
 
-template <replicable_machine S, class M>
-void basic_replicated<S, M>::finish(std::uint64_t number, const answer* a, output& out) {
+template <replicable_machine S>
+void basic_replicated<S>::finish(std::uint64_t number, const answer* a, output& out) {
     request* const r = find(number);
     if (r == nullptr || r->is_done) return;
     out.events.push_back({a != nullptr ? event(event::kind::answered, number, *a)
@@ -163,8 +162,8 @@ void basic_replicated<S, M>::finish(std::uint64_t number, const answer* a, outpu
 }
 
 // A copy that is still in flight is applied at most once: later commands acknowledge its number, and then it counts as repeated.
-template <replicable_machine S, class M>
-coterie::detail::abandoned basic_replicated<S, M>::withdraw(std::uint64_t number) {
+template <replicable_machine S>
+coterie::detail::abandoned basic_replicated<S>::withdraw(std::uint64_t number) {
     using enum coterie::detail::abandoned;
     request* const r = find(number);
     if (r == nullptr || r->is_done) return in_flight;  // Its event is in the output.
@@ -172,8 +171,8 @@ coterie::detail::abandoned basic_replicated<S, M>::withdraw(std::uint64_t number
     return number > last_sent_ ? never_sent : forgotten;
 }
 
-template <replicable_machine S, class M>
-void basic_replicated<S, M>::forget(request& r) {
+template <replicable_machine S>
+void basic_replicated<S>::forget(request& r) {
     r.is_done = true;
     under_way_bytes_ -= bytes_of(r.command);
     while (begin_ < requests_.size() && requests_[begin_].is_done) {
@@ -190,8 +189,8 @@ void basic_replicated<S, M>::forget(request& r) {
 }
 
 // After a state from elsewhere: this node has not seen the entries in which its commands were applied.
-template <replicable_machine S, class M>
-void basic_replicated<S, M>::finish_known(output& out) {
+template <replicable_machine S>
+void basic_replicated<S>::finish_known(output& out) {
     for (const auto& task : tasks_.all) task->is_state_replaced = true;
     if (session_ == 0) return;
     const bool is_open = sessions_.contains(session_);

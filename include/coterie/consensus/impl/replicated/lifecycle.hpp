@@ -28,9 +28,9 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
-template <replicable_machine S, class M>
-basic_replicated<S, M>::basic_replicated(const raft_identity& identity, replicated_options options,
-                                         S machine)
+template <replicable_machine S>
+basic_replicated<S>::basic_replicated(const raft_identity& identity, replicated_options options,
+                                      S machine)
     : options_(options),
       raft_(identity, options.raft),
       name_(identity.name),
@@ -42,8 +42,8 @@ basic_replicated<S, M>::basic_replicated(const raft_identity& identity, replicat
     detail::version_gate::support(raft_, detail::machine_version_of<S>());
 }
 
-template <replicable_machine S, class M>
-replicated_status basic_replicated<S, M>::status() const {
+template <replicable_machine S>
+replicated_status basic_replicated<S>::status() const {
     const auto open = std::count_if(requests_.begin() + static_cast<std::ptrdiff_t>(begin_),
                                     requests_.end(), [](const request& r) { return !r.is_done; });
     bool is_stalled = false;
@@ -56,16 +56,16 @@ replicated_status basic_replicated<S, M>::status() const {
             .is_storage_stalled = is_stalled};
 }
 
-template <replicable_machine S, class M>
-void basic_replicated<S, M>::run_on(const host_traits& host) {
+template <replicable_machine S>
+void basic_replicated<S>::run_on(const host_traits& host) {
     if (boot_ == 0) boot_ = host.boot;
     has_real_time_ = host.has_real_time;
     check_.run_on(host, options_.raft);
     raft_.run_on(host);
 }
 
-template <replicable_machine S, class M>
-void basic_replicated<S, M>::start(steady_time now, output& out) {
+template <replicable_machine S>
+void basic_replicated<S>::start(steady_time now, output& out) {
     if (stopped_by_) return;
     if (!detail::version_gate::problem(raft_).empty()) return stop_as_too_old(now, out);
     random_ =
@@ -79,9 +79,9 @@ void basic_replicated<S, M>::start(steady_time now, output& out) {
     settle(now, out);
 }
 
-template <replicable_machine S, class M>
-auto basic_replicated<S, M>::receive(const std::string& from, const message& m, steady_time now,
-                                     output& out) -> result<void> {
+template <replicable_machine S>
+auto basic_replicated<S>::receive(const std::string& from, const message& m, steady_time now,
+                                  output& out) -> result<void> {
     if (stopped_by_) return unexpected(*stopped_by_);
     if constexpr (is_stored)
         if (disk_.must_refuse(m)) return unexpected(raft_errc::busy);
@@ -92,8 +92,8 @@ auto basic_replicated<S, M>::receive(const std::string& from, const message& m, 
     return taken;
 }
 
-template <replicable_machine S, class M>
-void basic_replicated<S, M>::tick(steady_time now, output& out) {
+template <replicable_machine S>
+void basic_replicated<S>::tick(steady_time now, output& out) {
     if (stopped_by_) return;
     if (now >= raft_.next_deadline().value_or(steady_time::max())) raft_.tick(now, out);
     if (now >= retry_at_) retry(now);
@@ -101,8 +101,8 @@ void basic_replicated<S, M>::tick(steady_time now, output& out) {
     settle(now, out);
 }
 
-template <replicable_machine S, class M>
-std::optional<steady_time> basic_replicated<S, M>::next_deadline() const noexcept {
+template <replicable_machine S>
+std::optional<steady_time> basic_replicated<S>::next_deadline() const noexcept {
     if (stopped_by_) return std::nullopt;
     if (store_failures() > 0) return steady_time();  // A tick stops the node.
     steady_time next = std::min({raft_.next_deadline().value_or(steady_time::max()), retry_at_,
@@ -112,16 +112,16 @@ std::optional<steady_time> basic_replicated<S, M>::next_deadline() const noexcep
     return next == steady_time::max() ? std::nullopt : std::optional(next);
 }
 
-template <replicable_machine S, class M>
-void basic_replicated<S, M>::restore(persist_token token, const snapshot& s) {
+template <replicable_machine S>
+void basic_replicated<S>::restore(persist_token token, const snapshot& s) {
     if (try_restore(token, s).has_value()) return;
     stopped_by_ = raft_errc::unreadable;
     ++unreadable_snapshots_;
     raft_.restore(token, s);
 }
 
-template <replicable_machine S, class M>
-auto basic_replicated<S, M>::try_restore(persist_token token, const snapshot& s)
+template <replicable_machine S>
+auto basic_replicated<S>::try_restore(persist_token token, const snapshot& s)
     -> expected<void, decode_error> {
     // The state of a later version need not decode. `storage_problem` and `start` report the version instead.
     if (!detail::version_gate::admits(raft_, s.members.version)) {
@@ -138,15 +138,15 @@ auto basic_replicated<S, M>::try_restore(persist_token token, const snapshot& s)
     return loaded;
 }
 
-template <replicable_machine S, class M>
-std::string basic_replicated<S, M>::explain_undecodable(reader& r) {
+template <replicable_machine S>
+std::string basic_replicated<S>::explain_undecodable(reader& r) {
     (void)r.version(versioned_codec<record>::newest);
     detail::version_gate::admits(raft_, codec<record>::decode_machine_version(r));
     return detail::version_gate::problem(raft_);
 }
 
-template <replicable_machine S, class M>
-void basic_replicated<S, M>::stop_as_too_old(steady_time now, output& out) {
+template <replicable_machine S>
+void basic_replicated<S>::stop_as_too_old(steady_time now, output& out) {
     stopped_by_ = raft_errc::old_program;
     detail::version_gate::fail_reads(raft_, out);
     lose_requests(out);
@@ -154,8 +154,8 @@ void basic_replicated<S, M>::stop_as_too_old(steady_time now, output& out) {
     out.events.push_back({event(event::old_program, raft_.applied())});
 }
 
-template <replicable_machine S, class M>
-void basic_replicated<S, M>::persisted(persist_token token, steady_time now, output& out) {
+template <replicable_machine S>
+void basic_replicated<S>::persisted(persist_token token, steady_time now, output& out) {
     if (stopped_by_) return;
     // A record also has its frames, a term and a vote, which outweigh a small command. That matters only in a long log.
     constexpr persist_token least_records = 4'096;
@@ -168,25 +168,25 @@ void basic_replicated<S, M>::persisted(persist_token token, steady_time now, out
     settle(now, out);
 }
 
-template <replicable_machine S, class M>
-void basic_replicated<S, M>::stream_changed(const std::string& peer, stream_state state,
-                                            steady_time now, output& out) {
+template <replicable_machine S>
+void basic_replicated<S>::stream_changed(const std::string& peer, stream_state state,
+                                         steady_time now, output& out) {
     if (stopped_by_) return;
     raft_.stream_changed(peer, state, now, out);
     settle(now, out);
 }
 
-template <replicable_machine S, class M>
-auto basic_replicated<S, M>::read(steady_time now, output& out) -> result<std::uint64_t> {
+template <replicable_machine S>
+auto basic_replicated<S>::read(steady_time now, output& out) -> result<std::uint64_t> {
     if (stopped_by_) return unexpected(*stopped_by_);
     const result<std::uint64_t> number = raft_.read(now, out);
     settle(now, out);
     return number;
 }
 
-template <replicable_machine S, class M>
-std::string basic_replicated<S, M>::continue_stop(const stop_progress& stop, steady_time now,
-                                                  output& out) {
+template <replicable_machine S>
+std::string basic_replicated<S>::continue_stop(const stop_progress& stop, steady_time now,
+                                               output& out) {
     if (stopped_by_) return {};
     std::string awaited = raft_.continue_stop(stop, now, out);
     settle(now, out);
@@ -197,8 +197,8 @@ std::string basic_replicated<S, M>::continue_stop(const stop_progress& stop, ste
     return awaited;
 }
 
-template <replicable_machine S, class M>
-std::string basic_replicated<S, M>::why_not_ready(steady_time since, steady_time now, output& out) {
+template <replicable_machine S>
+std::string basic_replicated<S>::why_not_ready(steady_time since, steady_time now, output& out) {
     if (std::string problem = storage_problem(); !problem.empty()) return problem;
     if (stopped_by_) return describe(*stopped_by_);
     if constexpr (is_stored)

@@ -28,8 +28,8 @@ namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 // Does what follows from the last call: loads a state that has arrived, applies what is committed, and sends what
 // waits.
-template <replicable_machine S, class M>
-void basic_replicated<S, M>::settle_running(steady_time now, output& out) {
+template <replicable_machine S>
+void basic_replicated<S>::settle_running(steady_time now, output& out) {
     const std::uint64_t applied = raft_.applied();
     if constexpr (is_stored)
         if (is_on_disk()) disk_.settle(*this, now, out);
@@ -53,8 +53,8 @@ void basic_replicated<S, M>::settle_running(steady_time now, output& out) {
     if (must_send_ && begin_ < requests_.size()) send_requests(now, out);
 }
 
-template <replicable_machine S, class M>
-void basic_replicated<S, M>::settle_in_memory(steady_time now, output& out) {
+template <replicable_machine S>
+void basic_replicated<S>::settle_in_memory(steady_time now, output& out) {
     if (raft_.has_arrived_state()) {
         if (load_state(raft_.arrived_state()).has_value()) {
             raft_.install_snapshot(now, out);
@@ -83,8 +83,8 @@ void basic_replicated<S, M>::settle_in_memory(steady_time now, output& out) {
         raft_.decline_snapshot(now, out);
 }
 
-template <replicable_machine S, class M>
-void basic_replicated<S, M>::take(std::uint64_t index, const entry& e, output& out) {
+template <replicable_machine S>
+void basic_replicated<S>::take(std::uint64_t index, const entry& e, output& out) {
     applied_bytes_ += detail::command_bytes(e);
     if (e.client != 0) return take_command(e, out);
     if (detail::check_word::is_in(e))
@@ -110,8 +110,8 @@ void basic_replicated<S, M>::take(std::uint64_t index, const entry& e, output& o
     must_send_ = true;
 }
 
-template <replicable_machine S, class M>
-void basic_replicated<S, M>::take_command(const entry& e, output& out) {
+template <replicable_machine S>
+void basic_replicated<S>::take_command(const entry& e, output& out) {
     // Each client keeps to its own `max_under_way`, which need not be this node's.
     const session_verdict verdict =
         sessions_.judge(e.client, e.sequence, e.acknowledged, ~std::uint64_t{0});
@@ -133,8 +133,8 @@ void basic_replicated<S, M>::take_command(const entry& e, output& out) {
     }
 }
 
-template <replicable_machine S, class M>
-std::vector<std::byte> basic_replicated<S, M>::encode_state() const {
+template <replicable_machine S>
+std::vector<std::byte> basic_replicated<S>::encode_state() const {
     std::vector<std::byte> bytes;
     bytes.reserve(snapshot_bytes_ + applied_bytes_);  // each growth would copy it while all wait
     writer w(bytes);
@@ -143,9 +143,9 @@ std::vector<std::byte> basic_replicated<S, M>::encode_state() const {
     return bytes;
 }
 
-template <replicable_machine S, class M>
+template <replicable_machine S>
 template <class State>
-auto basic_replicated<S, M>::decode_state(std::span<const std::byte> state)
+auto basic_replicated<S>::decode_state(std::span<const std::byte> state)
     -> expected<std::pair<session_table<answer>, State>, decode_error> {
     reader r(state, coterie::detail::stored_limits());
     auto sessions = r.read<session_table<answer>>();
@@ -154,8 +154,8 @@ auto basic_replicated<S, M>::decode_state(std::span<const std::byte> state)
     return std::pair(*std::move(sessions), *std::move(machine));
 }
 
-template <replicable_machine S, class M>
-auto basic_replicated<S, M>::load_state(std::span<const std::byte> state)
+template <replicable_machine S>
+auto basic_replicated<S>::load_state(std::span<const std::byte> state)
     -> expected<void, decode_error> {
     auto decoded = decode_state<S>(state);
     if (!decoded.has_value()) return unexpected(decoded.error());
@@ -165,24 +165,24 @@ auto basic_replicated<S, M>::load_state(std::span<const std::byte> state)
     return {};
 }
 
-template <replicable_machine S, class M>
-bool basic_replicated<S, M>::is_readable(std::span<const std::byte> own_state) {
+template <replicable_machine S>
+bool basic_replicated<S>::is_readable(std::span<const std::byte> own_state) {
     if (decodes(own_state)) return true;
     ++unreadable_snapshots_;
     return false;
 }
 
 // Only a snapshot measures the state, so one comes early when the state may have crossed its limit.
-template <replicable_machine S, class M>
-bool basic_replicated<S, M>::is_snapshot_due() const noexcept {
+template <replicable_machine S>
+bool basic_replicated<S>::is_snapshot_due() const noexcept {
     const std::size_t most = options_.max_state_bytes;
     return has_used_options_ ||
            applied_bytes_ >= std::max(options_.snapshot_after_bytes, snapshot_bytes_) ||
            (snapshot_bytes_ <= most && applied_bytes_ > std::max(most - snapshot_bytes_, most / 4));
 }
 
-template <replicable_machine S, class M>
-void basic_replicated<S, M>::save_state(steady_time now, output& out) {
+template <replicable_machine S>
+void basic_replicated<S>::save_state(steady_time now, output& out) {
     has_used_options_ = false;
     measure_at_ = saturating_add(now, 10 * options_.raft.election_timeout);
     if (save_copy_of_state(now)) return;
@@ -199,8 +199,8 @@ void basic_replicated<S, M>::save_state(steady_time now, output& out) {
 }
 
 // Returns: false if the state has to be encoded on this thread.
-template <replicable_machine S, class M>
-bool basic_replicated<S, M>::save_copy_of_state([[maybe_unused]] steady_time now) {
+template <replicable_machine S>
+bool basic_replicated<S>::save_copy_of_state([[maybe_unused]] steady_time now) {
     if constexpr (requires { requires S::copies_on_write; }) {
         std::vector<std::byte> sessions = coterie::encode(sessions_);
         const std::size_t size = sessions.size() + machine().encoded_size();
@@ -220,9 +220,9 @@ bool basic_replicated<S, M>::save_copy_of_state([[maybe_unused]] steady_time now
 }
 
 // Requires: the state was above its limit at the last snapshot.
-template <replicable_machine S, class M>
-bool basic_replicated<S, M>::has_room_for(std::span<const typename S::command> commands,
-                                          steady_time now, output& out) {
+template <replicable_machine S>
+bool basic_replicated<S>::has_room_for(std::span<const typename S::command> commands,
+                                       steady_time now, output& out) {
     if constexpr (requires { std::as_const(machine_).may_grow(commands.front()); }) {
         if (std::none_of(commands.begin(), commands.end(),
                          [this](const auto& c) { return std::as_const(machine_).may_grow(c); }))
@@ -236,8 +236,8 @@ bool basic_replicated<S, M>::has_room_for(std::span<const typename S::command> c
 }
 
 // The leader's clock moves the time of the log, while there are sessions that could end.
-template <replicable_machine S, class M>
-void basic_replicated<S, M>::pass_time(steady_time now, output& out) {
+template <replicable_machine S>
+void basic_replicated<S>::pass_time(steady_time now, output& out) {
     time_at_ = saturating_add(now, options_.session_timeout / 8);
     // Until the cluster has an id, a member may run 0.1.1, which cannot read an entry that names the timeout.
     if (raft_.role() != raft_role::leader || sessions_.size() == 0 || raft_.cluster_id() == 0)

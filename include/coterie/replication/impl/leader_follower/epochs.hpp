@@ -19,8 +19,8 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
-template <class M>
-auto basic_leader_follower<M>::lead(std::uint64_t epoch, steady_time now, output& out)
+template <class Lazy>
+auto basic_leader_follower<Lazy>::lead(std::uint64_t epoch, steady_time now, output& out)
     -> result<void> {
     if (epoch < epoch_ || epoch == 0) return no(error::outdated);
     if (epoch > max_log_number) return no(error::contradiction);
@@ -64,9 +64,9 @@ auto basic_leader_follower<M>::lead(std::uint64_t epoch, steady_time now, output
     return {};
 }
 
-template <class M>
-auto basic_leader_follower<M>::follow(std::uint64_t epoch, const std::string& leader,
-                                      steady_time /*now*/, output& out) -> result<void> {
+template <class Lazy>
+auto basic_leader_follower<Lazy>::follow(std::uint64_t epoch, const std::string& leader,
+                                         steady_time /*now*/, output& out) -> result<void> {
     if (epoch < epoch_ || epoch == 0) return no(error::outdated);
     if (epoch > max_log_number || leader == identity_.name) return no(error::contradiction);
     if (epoch > epoch_) {
@@ -80,8 +80,9 @@ auto basic_leader_follower<M>::follow(std::uint64_t epoch, const std::string& le
     return {};
 }
 
-template <class M>
-void basic_leader_follower<M>::join(std::uint64_t epoch, const std::string& leader, output& out) {
+template <class Lazy>
+void basic_leader_follower<Lazy>::join(std::uint64_t epoch, const std::string& leader,
+                                       output& out) {
     if (is_leader_) step_down(epoch, out);
     // It may hold what the new leader does not have.
     if (!arriving_.is_own) arriving_ = {};
@@ -93,13 +94,13 @@ void basic_leader_follower<M>::join(std::uint64_t epoch, const std::string& lead
     tell_joined(out);
 }
 
-template <class M>
-void basic_leader_follower<M>::tell_joined(output& out) const {
+template <class Lazy>
+void basic_leader_follower<Lazy>::tell_joined(output& out) const {
     tell({.what = kind::joined, .index = epoch_}, out, last_token_);
 }
 
-template <class M>
-void basic_leader_follower<M>::step_down(std::uint64_t epoch, output& out) {
+template <class Lazy>
+void basic_leader_follower<Lazy>::step_down(std::uint64_t epoch, output& out) {
     is_leader_ = false;
     may_have_only_copy_ = has_only_copy(may_have_only_copy_);
     followers_.clear();
@@ -112,8 +113,8 @@ void basic_leader_follower<M>::step_down(std::uint64_t epoch, output& out) {
     if (std::exchange(is_founding_, false)) discard_after(0, out);
 }
 
-template <class M>
-auto basic_leader_follower<M>::drop(std::string_view node, steady_time now, output& out)
+template <class Lazy>
+auto basic_leader_follower<Lazy>::drop(std::string_view node, steady_time now, output& out)
     -> result<void> {
     if (!is_leader_) return no(error::not_leader);
     const bool needs_all = options_.mode == shipping_mode::synchronous;
@@ -127,8 +128,8 @@ auto basic_leader_follower<M>::drop(std::string_view node, steady_time now, outp
     return {};
 }
 
-template <class M>
-auto basic_leader_follower<M>::admit(const std::string& node, steady_time now, output& out)
+template <class Lazy>
+auto basic_leader_follower<Lazy>::admit(const std::string& node, steady_time now, output& out)
     -> result<void> {
     if (!is_leader_) return no(error::not_leader);
     if (node == identity_.name) return no(error::unknown_node);
@@ -150,9 +151,9 @@ auto basic_leader_follower<M>::admit(const std::string& node, steady_time now, o
     return {};
 }
 
-template <class M>
-void basic_leader_follower<M>::stream_changed(const std::string& peer, stream_state state,
-                                              steady_time now, output& out) {
+template <class Lazy>
+void basic_leader_follower<Lazy>::stream_changed(const std::string& peer, stream_state state,
+                                                 steady_time now, output& out) {
     follower* const f = find(peer);
     if (f == nullptr) return;
     if (state == stream_state::too_large) warn(kind::undeliverable, peer, now, out);

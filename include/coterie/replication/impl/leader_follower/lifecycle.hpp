@@ -27,9 +27,9 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
-template <class M>
-basic_leader_follower<M>::basic_leader_follower(leader_follower_identity identity,
-                                                leader_follower_options options)
+template <class Lazy>
+basic_leader_follower<Lazy>::basic_leader_follower(leader_follower_identity identity,
+                                                   leader_follower_options options)
     : identity_(std::move(identity)), options_(options) {
     COTERIE_ASSERT(!identity_.name.empty());
     COTERIE_DETAIL_REQUIRE_VALID(options_);
@@ -37,8 +37,8 @@ basic_leader_follower<M>::basic_leader_follower(leader_follower_identity identit
     options_.answer_timeout = std::min(options_.answer_timeout, options_.answer_timeout.max() / 4);
 }
 
-template <class M>
-void basic_leader_follower<M>::run_on(const host_traits& host) {
+template <class Lazy>
+void basic_leader_follower<Lazy>::run_on(const host_traits& host) {
     host_ = host;
     const auto room = [](std::size_t limit) { return limit - std::min(limit, header_bytes); };
     message_room_ =
@@ -51,32 +51,32 @@ void basic_leader_follower<M>::run_on(const host_traits& host) {
     options_.snapshot_part_bytes = std::min(options_.snapshot_part_bytes, host.limits.max_elements);
 }
 
-template <class M>
-void basic_leader_follower<M>::start(steady_time /*now*/, output& out) {
+template <class Lazy>
+void basic_leader_follower<Lazy>::start(steady_time /*now*/, output& out) {
     recover_members();
     if (arriving_.is_own) tell({.what = kind::snapshot_ready, .index = saved_}, out);
 }
 
-template <class M>
-auto basic_leader_follower<M>::find(std::string_view name) noexcept -> follower* {
+template <class Lazy>
+auto basic_leader_follower<Lazy>::find(std::string_view name) noexcept -> follower* {
     for (follower& f : followers_)
         if (f.name == name) return &f;
     return nullptr;
 }
 
 // Tells of a fault that every repeated message shows again, at most once in an `answer_timeout`.
-template <class M>
-void basic_leader_follower<M>::warn(kind what, const std::string& node, steady_time now,
-                                    output& out) {
+template <class Lazy>
+void basic_leader_follower<Lazy>::warn(kind what, const std::string& node, steady_time now,
+                                       output& out) {
     if (warned_at_.has_value() && now < saturating_add(*warned_at_, options_.answer_timeout))
         return;
     warned_at_ = now;
     tell({.what = what, .node = node}, out);
 }
 
-template <class M>
-auto basic_leader_follower<M>::send(const std::string& to, shipping_kind what, output& out,
-                                    persist_token after) -> message& {
+template <class Lazy>
+auto basic_leader_follower<Lazy>::send(const std::string& to, shipping_kind what, output& out,
+                                       persist_token after) -> message& {
     // Who has forgotten an epoch could take entries of an earlier one, or lead in it twice.
     after = std::max(after, epoch_token_);
     if (after <= durable_token_) after = 0;
@@ -94,8 +94,8 @@ auto basic_leader_follower<M>::send(const std::string& to, shipping_kind what, o
 }
 
 // What no correct node sends is found before it has changed anything.
-template <class M>
-auto basic_leader_follower<M>::check_message(const std::string& from, const message& m) const
+template <class Lazy>
+auto basic_leader_follower<Lazy>::check_message(const std::string& from, const message& m) const
     -> result<void> {
     if (is_foreign(m)) return no(error::other_cluster);
     if (m.epoch == 0 || m.epoch > max_log_number || from == identity_.name)
@@ -117,9 +117,9 @@ auto basic_leader_follower<M>::check_message(const std::string& from, const mess
     return {};
 }
 
-template <class M>
-auto basic_leader_follower<M>::receive(const std::string& from, const message& m, steady_time now,
-                                       output& out) -> result<void> {
+template <class Lazy>
+auto basic_leader_follower<Lazy>::receive(const std::string& from, const message& m,
+                                          steady_time now, output& out) -> result<void> {
     if (const auto good = check_message(from, m); !good.has_value()) {
         if (good.error() == error::other_cluster) turn_away(from, m, now, out);
         if (good.error() == error::too_large) warn(kind::undeliverable, from, now, out);
@@ -157,8 +157,8 @@ auto basic_leader_follower<M>::receive(const std::string& from, const message& m
     return {};
 }
 
-template <class M>
-void basic_leader_follower<M>::tick(steady_time now, output& out) {
+template <class Lazy>
+void basic_leader_follower<Lazy>::tick(steady_time now, output& out) {
     if (!is_leader_ || now < heartbeat_at_) return;
     heartbeat_at_ = saturating_add(now, options_.heartbeat_interval);
     for (follower& f : followers_) {
@@ -175,14 +175,14 @@ void basic_leader_follower<M>::tick(steady_time now, output& out) {
     serve_states(now, out);
 }
 
-template <class M>
-std::optional<steady_time> basic_leader_follower<M>::next_deadline() const noexcept {
+template <class Lazy>
+std::optional<steady_time> basic_leader_follower<Lazy>::next_deadline() const noexcept {
     return is_leader_ ? std::optional(heartbeat_at_) : std::nullopt;
 }
 
 // Whether a leader has entries that may be acknowledged, and that no follower is known to have.
-template <class M>
-bool basic_leader_follower<M>::has_only_copy(bool with_earlier_epochs) const noexcept {
+template <class Lazy>
+bool basic_leader_follower<Lazy>::has_only_copy(bool with_earlier_epochs) const noexcept {
     std::uint64_t shipped = 0;
     for (const follower& f : followers_) shipped = std::max(shipped, f.matched);
     const bool is_asynchronous = options_.mode == shipping_mode::asynchronous;
@@ -190,9 +190,9 @@ bool basic_leader_follower<M>::has_only_copy(bool with_earlier_epochs) const noe
     return (is_asynchronous ? log_.last() : commit_) > std::max(shipped, begin_);
 }
 
-template <class M>
-std::string basic_leader_follower<M>::continue_stop(const stop_progress& stop, steady_time now,
-                                                    output& out) {
+template <class Lazy>
+std::string basic_leader_follower<Lazy>::continue_stop(const stop_progress& stop, steady_time now,
+                                                       output& out) {
     if (!stop_began_.has_value()) stop_began_ = now;
     // The host ends the stop only when the record is durable.
     if (stop.stage == stop_stage::departing) store_commit_at_stop(out);
@@ -217,8 +217,8 @@ std::string basic_leader_follower<M>::continue_stop(const stop_progress& stop, s
 }
 
 // Returns the followers that have not responded since then, if a leader has too few without them.
-template <class M>
-auto basic_leader_follower<M>::missing_followers(steady_time since) const
+template <class Lazy>
+auto basic_leader_follower<Lazy>::missing_followers(steady_time since) const
     -> std::optional<std::vector<std::string>> {
     if (!is_leader_ || options_.mode == shipping_mode::asynchronous) return std::nullopt;
     std::size_t responding = 0;
@@ -234,8 +234,8 @@ auto basic_leader_follower<M>::missing_followers(steady_time since) const
     return missing;
 }
 
-template <class M>
-std::vector<peer_wait> basic_leader_follower<M>::waits(steady_time now) const {
+template <class Lazy>
+std::vector<peer_wait> basic_leader_follower<Lazy>::waits(steady_time now) const {
     const steady_time since = now - std::min(options_.answer_timeout, now.time_since_epoch());
     if (leader_.empty() || (!is_leader_ && leader_heard_at_ < since))
         return {rejected_leader_.value_or(peer_wait{.peer = leader_, .cause = wait_cause::leader})};
@@ -256,9 +256,9 @@ std::vector<peer_wait> basic_leader_follower<M>::waits(steady_time now) const {
     return all;
 }
 
-template <class M>
-std::string basic_leader_follower<M>::why_not_ready(steady_time since, steady_time /*now*/,
-                                                    output& /*out*/) const {
+template <class Lazy>
+std::string basic_leader_follower<Lazy>::why_not_ready(steady_time since, steady_time /*now*/,
+                                                       output& /*out*/) const {
     if (!is_leader_ && leader_heard_at_ < since && rejected_leader_.has_value())
         return to_string(*rejected_leader_);
     if (leader_.empty()) return "no leader is known";
@@ -278,8 +278,8 @@ std::string basic_leader_follower<M>::why_not_ready(steady_time since, steady_ti
     return applied_ < commit_ ? "committed entries are not applied" : "";
 }
 
-template <class M>
-leader_follower_status basic_leader_follower<M>::status() const {
+template <class Lazy>
+leader_follower_status basic_leader_follower<Lazy>::status() const {
     leader_follower_status s{.is_leader = is_leader_,
                              .epoch = epoch_,
                              .leader = leader_,

@@ -40,8 +40,8 @@ inline void add_name(std::vector<std::string>& names, const std::string& name) {
 
 // A leader of an earlier release may have admitted a node without sending a list. A synchronous leader loses nothing
 // by waiting for too many nodes, so it also waits for those that it was constructed with.
-template <class M>
-void basic_leader_follower<M>::recover_members() {
+template <class Lazy>
+void basic_leader_follower<Lazy>::recover_members() {
     if (options_.mode != shipping_mode::synchronous || planned_.has_value()) return;
     std::vector<std::string> names = current_members();
     for (const std::string& name : identity_.members) detail::add_name(names, name);
@@ -50,8 +50,8 @@ void basic_leader_follower<M>::recover_members() {
 
 // --- details: a leader -----------------------------------------------------------------------------
 
-template <class M>
-void basic_leader_follower<M>::begin_members(output& out) {
+template <class Lazy>
+void basic_leader_follower<Lazy>::begin_members(output& out) {
     if (!planned_.has_value() && members_.names.empty()) return;
     members_ = {.epoch = epoch_, .names = members()};
     planned_.reset();
@@ -59,8 +59,8 @@ void basic_leader_follower<M>::begin_members(output& out) {
     write_members(out);
 }
 
-template <class M>
-void basic_leader_follower<M>::add_member(const std::string& node, output& out) {
+template <class Lazy>
+void basic_leader_follower<Lazy>::add_member(const std::string& node, output& out) {
     if (std::exchange(members_.epoch, epoch_) != epoch_) members_.admissions = 0;
     ++members_.admissions;
     if (planned_.has_value()) detail::add_name(planned_->names, node);
@@ -73,8 +73,8 @@ void basic_leader_follower<M>::add_member(const std::string& node, output& out) 
 }
 
 // Sends the members, if this epoch has any, and nothing else until the follower has responded.
-template <class M>
-void basic_leader_follower<M>::send_members(follower& f, output& out) {
+template <class Lazy>
+void basic_leader_follower<Lazy>::send_members(follower& f, output& out) {
     if (members_.epoch != epoch_) return;
     f.lacks_members = true;
     f.may_lack_members = false;
@@ -84,8 +84,8 @@ void basic_leader_follower<M>::send_members(follower& f, output& out) {
 
 // Each message after `members_at` has the members, and a follower stores them before it responds. A follower of 0.2.0
 // gets the same messages without them, and depends on `set_members`.
-template <class M>
-void basic_leader_follower<M>::confirm_members(follower& f, const message& m, output& out) {
+template <class Lazy>
+void basic_leader_follower<Lazy>::confirm_members(follower& f, const message& m, output& out) {
     if (m.kind == shipping_kind::state_answer) return;
     if (m.tag == 0) {
         // The follower runs 0.1.1, or the host has sent version 1 because it had not heard from the follower.
@@ -99,8 +99,8 @@ void basic_leader_follower<M>::confirm_members(follower& f, const message& m, ou
 
 // Suppose that a admits c, and b misses the list. If c were in sync now, b could lead the next epoch without c, and a
 // later failover to c would lose all entries of that epoch.
-template <class M>
-bool basic_leader_follower<M>::are_members_known(const follower& admitted) const noexcept {
+template <class Lazy>
+bool basic_leader_follower<Lazy>::are_members_known(const follower& admitted) const noexcept {
     if (admitted.lacks_members) return false;
     if (options_.mode != shipping_mode::synchronous) return true;
     return std::none_of(followers_.begin(), followers_.end(),
@@ -109,8 +109,8 @@ bool basic_leader_follower<M>::are_members_known(const follower& admitted) const
 
 // --- details: all nodes ----------------------------------------------------------------------------
 
-template <class M>
-void basic_leader_follower<M>::take_members(const shipping_members& sent, output& out) {
+template <class Lazy>
+void basic_leader_follower<Lazy>::take_members(const shipping_members& sent, output& out) {
     if (std::tie(sent.epoch, sent.admissions) <= std::tie(members_.epoch, members_.admissions))
         return;
     const bool has_names = !sent.names.empty();
@@ -129,8 +129,8 @@ void basic_leader_follower<M>::take_members(const shipping_members& sent, output
     write_members(out);
 }
 
-template <class M>
-void basic_leader_follower<M>::write_members(output& out) {
+template <class Lazy>
+void basic_leader_follower<Lazy>::write_members(output& out) {
     has_changed_members_ = true;
     if (members_.names.empty()) return;
     write_entries(log_.last(), out);

@@ -23,8 +23,8 @@ namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 // --- details: other clusters -----------------------------------------------------------------------
 
-template <class M>
-bool basic_leader_follower<M>::is_foreign(const message& m) const noexcept {
+template <class Lazy>
+bool basic_leader_follower<Lazy>::is_foreign(const message& m) const noexcept {
     if (m.cluster != identity_.cluster || m.kind == shipping_kind::other_cluster) return true;
     if (m.kind != shipping_kind::append && m.kind != shipping_kind::state) return false;
     if (is_founding_) return false;
@@ -46,17 +46,17 @@ bool basic_leader_follower<M>::is_foreign(const message& m) const noexcept {
 
 // An asynchronous failover may lose the end of the log, but a leader that has lost its disk would erase all of it. Its log
 // begins in a later epoch than this one, and so does that of each successor that has followed it.
-template <class M>
-bool basic_leader_follower<M>::has_begun_empty(const message& m) const noexcept {
+template <class Lazy>
+bool basic_leader_follower<Lazy>::has_begun_empty(const message& m) const noexcept {
     const bool has_commands = log_.last() > log_.starts().size();
     const std::uint64_t first = log_.starts().empty() ? 0 : log_.starts().front().epoch;
     return has_commands && m.origin.index == 1 && m.origin.epoch > first && m.epoch >= epoch_ &&
            m.epoch != accepted_epoch_;
 }
 
-template <class M>
-auto basic_leader_follower<M>::accept_loss(std::uint64_t epoch, steady_time /*now*/,
-                                           output& /*out*/) -> result<void> {
+template <class Lazy>
+auto basic_leader_follower<Lazy>::accept_loss(std::uint64_t epoch, steady_time /*now*/,
+                                              output& /*out*/) -> result<void> {
     if (options_.mode != shipping_mode::asynchronous) return no(error::other_mode);
     if (epoch < epoch_) return no(error::outdated);
     accepted_epoch_ = epoch;
@@ -64,8 +64,8 @@ auto basic_leader_follower<M>::accept_loss(std::uint64_t epoch, steady_time /*no
 }
 
 // Returns the followers that reject this leader, unless another one has accepted it.
-template <class M>
-std::vector<std::string> basic_leader_follower<M>::rejecting_followers() const {
+template <class Lazy>
+std::vector<std::string> basic_leader_follower<Lazy>::rejecting_followers() const {
     std::vector<std::string> names;
     for (const follower& f : followers_) {
         if (f.is_foreign) names.push_back(f.name);
@@ -77,8 +77,8 @@ std::vector<std::string> basic_leader_follower<M>::rejecting_followers() const {
 // A leader that lacks a committed entry was promoted while it was dropped or not in sync. A refusal keeps the entry
 // until the operator has chosen again. Its heartbeats do not show where the logs differ, so the refusal holds for its
 // whole epoch.
-template <class M>
-bool basic_leader_follower<M>::lacks_committed(const message& m) const noexcept {
+template <class Lazy>
+bool basic_leader_follower<Lazy>::lacks_committed(const message& m) const noexcept {
     if (options_.mode == shipping_mode::asynchronous || m.epoch < epoch_) return false;
     if (m.tag != 0 && m.tag == refused_tag_) return true;
     for (const epoch_start& start : m.entries.starts()) {
@@ -89,9 +89,9 @@ bool basic_leader_follower<M>::lacks_committed(const message& m) const noexcept 
     return log_.common_with(m.entries) < std::min(known_commit(), m.entries.last());
 }
 
-template <class M>
-void basic_leader_follower<M>::turn_away(const std::string& from, const message& m, steady_time now,
-                                         output& out) {
+template <class Lazy>
+void basic_leader_follower<Lazy>::turn_away(const std::string& from, const message& m,
+                                            steady_time now, output& out) {
     if (m.tag != 0 && lacks_committed(m)) refused_tag_ = m.tag;
     if (m.origin.tag != 0 && m.cluster == identity_.cluster) may_have_only_copy_ = true;
     // Version 1 has no `other_cluster`. But any response shows the leader this node's `cluster`, and its host that it reads tags.
@@ -122,9 +122,9 @@ void basic_leader_follower<M>::turn_away(const std::string& from, const message&
 // change this log with such a message. So the follower first sends a response that says nothing, and the next message
 // has a tag. If the host says that the leader has tags, the follower waits for one however many responses are lost.
 // A leader that runs 0.1.1 never sends one. It is accepted after a second, which covers drivers that tell no version.
-template <class M>
-bool basic_leader_follower<M>::asks_for_tag(const std::string& from, const message& m,
-                                            steady_time now, output& out) {
+template <class Lazy>
+bool basic_leader_follower<Lazy>::asks_for_tag(const std::string& from, const message& m,
+                                               steady_time now, output& out) {
     if (m.tag != 0 && m.epoch >= untagged_epoch_) untagged_epoch_ = 0;
     if (m.tag != 0 || !host_.has_value() || log_.origin().tag == 0) return false;
     if (m.epoch > untagged_epoch_) {
@@ -145,8 +145,8 @@ bool basic_leader_follower<M>::asks_for_tag(const std::string& from, const messa
 // Suppose that a and b have acknowledged entries, and c has none yet. Then a loses its disk, and leads again. With c
 // it would begin a second history, whose position might even win the next failover. So a leader with an empty log
 // neither stores nor sends entries until all members have accepted it, which no node with a log does.
-template <class M>
-void basic_leader_follower<M>::found_cluster(steady_time now, output& out) {
+template <class Lazy>
+void basic_leader_follower<Lazy>::found_cluster(steady_time now, output& out) {
     if (!is_founding_ || !awaited_follower().empty()) return;
     is_founding_ = false;
     // Together, the entries may be too large for one record.
@@ -159,8 +159,8 @@ void basic_leader_follower<M>::found_cluster(steady_time now, output& out) {
     for (follower& f : followers_) send_entries(f, now, out);
 }
 
-template <class M>
-std::string basic_leader_follower<M>::awaited_follower() const {
+template <class Lazy>
+std::string basic_leader_follower<Lazy>::awaited_follower() const {
     if (!is_founding_ && doubted_at_ == 0) return {};
     for (const follower& f : followers_)
         if (f.counts && f.answered <= doubted_at_) return f.name;
@@ -171,8 +171,8 @@ std::string basic_leader_follower<M>::awaited_follower() const {
 // it the epoch. It accepts the entries of a again. If a counted b, it would acknowledge entries that the leader of
 // epoch 2 does not have. So b counts only after other followers have shown that they are still in this epoch. A
 // synchronous leader waits for these followers anyway.
-template <class M>
-void basic_leader_follower<M>::take_reverted(follower& f, output& out) {
+template <class Lazy>
+void basic_leader_follower<Lazy>::take_reverted(follower& f, output& out) {
     tell({.what = kind::log_reverted, .node = f.name}, out);
     f.matched = 0;
     f.ignored_until = sequence_;
@@ -184,8 +184,8 @@ void basic_leader_follower<M>::take_reverted(follower& f, output& out) {
     doubted_at_ = sequence_;
 }
 
-template <class M>
-void basic_leader_follower<M>::resolve_doubts() {
+template <class Lazy>
+void basic_leader_follower<Lazy>::resolve_doubts() {
     if (doubted_at_ == 0) return;
     std::size_t counting = 0;
     std::size_t confirming = 0;

@@ -19,21 +19,21 @@
 namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 // An asynchronous leader commits entries that its successor may lack, so such an index guards nothing.
-template <class M>
-bool basic_leader_follower<M>::has_commit_to_store() const noexcept {
+template <class Lazy>
+bool basic_leader_follower<Lazy>::has_commit_to_store() const noexcept {
     return options_.mode != shipping_mode::asynchronous && known_commit() > stored_commit_;
 }
 
 // The last entries have no next record to carry their commit index. It is written once, so that a busy follower can stop.
-template <class M>
-void basic_leader_follower<M>::store_commit_at_stop(output& out) {
+template <class Lazy>
+void basic_leader_follower<Lazy>::store_commit_at_stop(output& out) {
     if (!has_commit_to_store() || std::exchange(has_stored_at_stop_, true)) return;
     write_entries(log_.last(), out);
 }
 
 // Writes the epoch, the entries after one, and a new commit index, which thus needs no sync of its own.
-template <class M>
-void basic_leader_follower<M>::write_entries(std::uint64_t after, output& out) {
+template <class Lazy>
+void basic_leader_follower<Lazy>::write_entries(std::uint64_t after, output& out) {
     if (is_founding_) {
         out.records.push_back({.token = ++last_token_, .record = {.epoch = epoch_, .entries = {}}});
         return;
@@ -72,8 +72,8 @@ void basic_leader_follower<M>::write_entries(std::uint64_t after, output& out) {
         writes_.push_back({last_token_, log_.last()});
 }
 
-template <class M>
-void basic_leader_follower<M>::restore(persist_token token, const snapshot& s) {
+template <class Lazy>
+void basic_leader_follower<Lazy>::restore(persist_token token, const snapshot& s) {
     last_token_ = durable_token_ = token;
     epoch_ = s.epoch;
     log_ = s.log;
@@ -83,8 +83,8 @@ void basic_leader_follower<M>::restore(persist_token token, const snapshot& s) {
     arriving_ = {.number = 1, .starts = {}, .bytes = s.state, .is_ready = true, .is_own = true};
 }
 
-template <class M>
-void basic_leader_follower<M>::replay(persist_token token, const record& r) {
+template <class Lazy>
+void basic_leader_follower<Lazy>::replay(persist_token token, const record& r) {
     last_token_ = durable_token_ = token;
     epoch_ = r.epoch;
     if (!r.members.names.empty()) members_ = r.members;
@@ -99,8 +99,8 @@ void basic_leader_follower<M>::replay(persist_token token, const record& r) {
     stored_commit_ = known_commit();
 }
 
-template <class M>
-void basic_leader_follower<M>::persisted(persist_token token, steady_time /*now*/, output& out) {
+template <class Lazy>
+void basic_leader_follower<Lazy>::persisted(persist_token token, steady_time /*now*/, output& out) {
     durable_token_ = std::max(durable_token_, token);
     std::size_t done = 0;
     while (done < writes_.size() && writes_[done].token <= token) durable_ = writes_[done++].last;

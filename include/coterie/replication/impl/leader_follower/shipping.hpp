@@ -24,9 +24,9 @@ namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 // --- details: a leader -----------------------------------------------------------------------------
 
-template <class M>
-auto basic_leader_follower<M>::append(std::span<const std::byte> command, steady_time now,
-                                      output& out) -> result<std::uint64_t> {
+template <class Lazy>
+auto basic_leader_follower<Lazy>::append(std::span<const std::byte> command, steady_time now,
+                                         output& out) -> result<std::uint64_t> {
     const auto refuse_it = [this](error e) {
         ++refused_appends_;
         return no(e);
@@ -46,8 +46,8 @@ auto basic_leader_follower<M>::append(std::span<const std::byte> command, steady
     return before + 1;
 }
 
-template <class M>
-void basic_leader_follower<M>::note_length(output& out) {
+template <class Lazy>
+void basic_leader_follower<Lazy>::note_length(output& out) {
     if (is_length_told_) return;
     // On disk each entry may have a record of its own, which outweighs a small command.
     constexpr std::uint64_t record_overhead = 64;
@@ -63,9 +63,9 @@ void basic_leader_follower<M>::note_length(output& out) {
 }
 
 // Entries of one output go in one message.
-template <class M>
-auto basic_leader_follower<M>::open_message(const follower& f, std::size_t more, output& out) const
-    -> message* {
+template <class Lazy>
+auto basic_leader_follower<Lazy>::open_message(const follower& f, std::size_t more,
+                                               output& out) const -> message* {
     std::size_t left = followers_.size();
     for (auto m = out.messages.rbegin(); m != out.messages.rend() && left > 0; ++m, --left) {
         message& sent = m->message;
@@ -77,8 +77,8 @@ auto basic_leader_follower<M>::open_message(const follower& f, std::size_t more,
     return nullptr;
 }
 
-template <class M>
-void basic_leader_follower<M>::send_entries(follower& f, steady_time now, output& out) {
+template <class Lazy>
+void basic_leader_follower<Lazy>::send_entries(follower& f, steady_time now, output& out) {
     if (f.lacks_members || is_founding_) return;
     while (f.next <= log_.last() && !f.is_full && !(f.is_probed && f.is_asked)) {
         const std::uint64_t before = f.next - 1;
@@ -106,8 +106,8 @@ void basic_leader_follower<M>::send_entries(follower& f, steady_time now, output
     }
 }
 
-template <class M>
-void basic_leader_follower<M>::send_heartbeat(follower& f, output& out) {
+template <class Lazy>
+void basic_leader_follower<Lazy>::send_heartbeat(follower& f, output& out) {
     f.is_asked = f.is_probed;
     const std::uint64_t before = f.is_probed ? f.next - 1 : f.matched;
     message& m = send(f.name, shipping_kind::append, out);
@@ -117,9 +117,9 @@ void basic_leader_follower<M>::send_heartbeat(follower& f, output& out) {
     if (members_.epoch == epoch_) m.members = members_;
 }
 
-template <class M>
-auto basic_leader_follower<M>::take_taken(follower& f, const message& m, steady_time now,
-                                          output& out) -> result<void> {
+template <class Lazy>
+auto basic_leader_follower<Lazy>::take_taken(follower& f, const message& m, steady_time now,
+                                             output& out) -> result<void> {
     if (m.index > (is_founding_ ? 0 : log_.last())) return refuse(error::contradiction);
     // Any other response may come from a second node whose lost disk is not noticed yet.
     if (is_founding_ || m.index >= begin_)
@@ -147,9 +147,9 @@ auto basic_leader_follower<M>::take_taken(follower& f, const message& m, steady_
     return {};
 }
 
-template <class M>
-auto basic_leader_follower<M>::take_refused(follower& f, const message& m, steady_time now,
-                                            output& out) -> result<void> {
+template <class Lazy>
+auto basic_leader_follower<Lazy>::take_refused(follower& f, const message& m, steady_time now,
+                                               output& out) -> result<void> {
     // A late answer, to what was sent before the present question.
     if (f.is_probed ? m.asked + 1 != f.next : m.asked < f.matched) return {};
     const std::uint64_t equal = log_.last_within(std::min(m.index, log_.last()), m.log_epoch);
@@ -180,8 +180,8 @@ auto basic_leader_follower<M>::take_refused(follower& f, const message& m, stead
 }
 
 // Who was admitted counts as soon as it has all that was acknowledged, in this epoch and before.
-template <class M>
-void basic_leader_follower<M>::count_in(follower& f, output& out) {
+template <class Lazy>
+void basic_leader_follower<Lazy>::count_in(follower& f, output& out) {
     if (!f.is_admitted || f.matched < std::max(commit_, begin_) || !are_members_known(f)) return;
     f.is_admitted = false;
     f.counts = true;
@@ -189,8 +189,8 @@ void basic_leader_follower<M>::count_in(follower& f, output& out) {
 }
 
 // The last entry that is where the mode wants it.
-template <class M>
-std::uint64_t basic_leader_follower<M>::safe_until() {
+template <class Lazy>
+std::uint64_t basic_leader_follower<Lazy>::safe_until() {
     const std::uint64_t own = options_.acknowledges_at_once ? log_.last() : durable_;
     if (options_.mode == shipping_mode::asynchronous) return own;
     reached_.clear();
@@ -206,8 +206,8 @@ std::uint64_t basic_leader_follower<M>::safe_until() {
     return needed == 0 ? own : std::min(own, reached_[needed - 1]);
 }
 
-template <class M>
-void basic_leader_follower<M>::advance(output& out) {
+template <class Lazy>
+void basic_leader_follower<Lazy>::advance(output& out) {
     if (!is_leader_) return;
     const std::uint64_t safe = safe_until();
     if (safe <= commit_) return;
@@ -221,9 +221,9 @@ void basic_leader_follower<M>::advance(output& out) {
 
 // --- details: a follower ---------------------------------------------------------------------------
 
-template <class M>
-auto basic_leader_follower<M>::take_append(const std::string& from, const message& m, output& out)
-    -> result<void> {
+template <class Lazy>
+auto basic_leader_follower<Lazy>::take_append(const std::string& from, const message& m,
+                                              output& out) -> result<void> {
     leader_commit_ = m.index;
     const epoch_log& sent = m.entries;
     std::uint64_t equal = log_.common_with(sent);
@@ -258,24 +258,24 @@ auto basic_leader_follower<M>::take_append(const std::string& from, const messag
 // A snapshot frees only committed entries. After a restart nothing is committed until the new leader's first entry has
 // arrived, so a follower that refused all entries above its limit would wait for ever. So would one that has lost its
 // state: it can take no snapshot, and the leader sends no state until that first entry is committed.
-template <class M>
-bool basic_leader_follower<M>::has_room() const noexcept {
+template <class Lazy>
+bool basic_leader_follower<Lazy>::has_room() const noexcept {
     const std::size_t memory = log_.memory(log_.base(), log_.last());
     if (commit_ > saved_ && !is_state_lost_) return memory < options_.max_log_bytes;
     return memory / 2 < std::max(options_.max_log_bytes, leader_follower_options().max_log_bytes);
 }
 
-template <class M>
-void basic_leader_follower<M>::answer(const std::string& to, std::uint64_t index, output& out) {
+template <class Lazy>
+void basic_leader_follower<Lazy>::answer(const std::string& to, std::uint64_t index, output& out) {
     message& m = send(to, shipping_kind::taken, out, last_token_);
     m.index = index;
     m.wants_state = is_state_lost_ && (!arriving_.is_ready || arriving_.is_own);
 }
 
 // Tells the leader where the logs could be equal, so that each question skips an epoch.
-template <class M>
-void basic_leader_follower<M>::refuse_entries(const std::string& from, const message& m,
-                                              output& out) {
+template <class Lazy>
+void basic_leader_follower<Lazy>::refuse_entries(const std::string& from, const message& m,
+                                                 output& out) {
     const std::uint64_t before = m.entries.base();
     const std::uint64_t equal = log_.common_with(m.entries);
     message& answer = send(from, shipping_kind::refused, out, last_token_);
@@ -287,8 +287,8 @@ void basic_leader_follower<M>::refuse_entries(const std::string& from, const mes
     answer.least = saved_;
 }
 
-template <class M>
-void basic_leader_follower<M>::discard_after(std::uint64_t index, output& out) {
+template <class Lazy>
+void basic_leader_follower<Lazy>::discard_after(std::uint64_t index, output& out) {
     discarded_ += log_.last() - index;
     tell({.what = kind::discarded, .first = index + 1, .index = log_.last()}, out);
     log_.truncate(index);
@@ -300,16 +300,16 @@ void basic_leader_follower<M>::discard_after(std::uint64_t index, output& out) {
     tell({.what = kind::state_lost, .index = index}, out);
 }
 
-template <class M>
-void basic_leader_follower<M>::commit(std::uint64_t index, output& out) {
+template <class Lazy>
+void basic_leader_follower<Lazy>::commit(std::uint64_t index, output& out) {
     if (index <= commit_) return;
     commit_ = index;
     tell({.what = kind::committed, .index = index}, out);
 }
 
-template <class M>
+template <class Lazy>
 template <std::invocable<std::uint64_t, std::span<const std::byte>> F>
-void basic_leader_follower<M>::apply(F&& f) {
+void basic_leader_follower<Lazy>::apply(F&& f) {
     if (is_state_lost_ || arriving_.is_own) return;
     while (applied_ < commit_) {
         ++applied_;

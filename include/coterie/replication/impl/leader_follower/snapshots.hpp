@@ -27,8 +27,8 @@ namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 // --- details: on the disk --------------------------------------------------------------------------
 
-template <class M>
-void basic_leader_follower<M>::save_snapshot(std::vector<std::byte> state, output& out) {
+template <class Lazy>
+void basic_leader_follower<Lazy>::save_snapshot(std::vector<std::byte> state, output& out) {
     is_length_told_ = false;
     // A state from elsewhere is still being written: then this one is too early.
     const bool is_installing = installed_token_ > durable_token_;
@@ -58,8 +58,8 @@ void basic_leader_follower<M>::save_snapshot(std::vector<std::byte> state, outpu
 // A follower that finds the entries after its state gone needs another state, and under steady writes it would never
 // catch up. The budget leaves the log room to grow before `snapshot_due` comes again, at half of its limit.
 // Returns: the first entry to keep, which is `first` unless a follower needs earlier ones.
-template <class M>
-std::uint64_t basic_leader_follower<M>::retain_for_followers(std::uint64_t first) {
+template <class Lazy>
+std::uint64_t basic_leader_follower<Lazy>::retain_for_followers(std::uint64_t first) {
     const auto bytes_from = [this](std::uint64_t index) {
         return log_.memory(index - 1, applied_);
     };
@@ -77,8 +77,8 @@ std::uint64_t basic_leader_follower<M>::retain_for_followers(std::uint64_t first
     return retained;
 }
 
-template <class M>
-bool basic_leader_follower<M>::rewound(std::uint64_t index) noexcept {
+template <class Lazy>
+bool basic_leader_follower<Lazy>::rewound(std::uint64_t index) noexcept {
     if (!is_state_lost_ || index < log_.base() || index > applied_) return false;
     applied_ = index;
     is_state_lost_ = is_unreadable_ = false;
@@ -88,17 +88,17 @@ bool basic_leader_follower<M>::rewound(std::uint64_t index) noexcept {
 
 // --- details: to a follower ------------------------------------------------------------------------
 
-template <class M>
-void basic_leader_follower<M>::want_state(follower& f, std::uint64_t from, steady_time now,
-                                          output& out) {
+template <class Lazy>
+void basic_leader_follower<Lazy>::want_state(follower& f, std::uint64_t from, steady_time now,
+                                             output& out) {
     f.state_from = f.wants_state ? std::max(f.state_from, from) : from;
     if (std::exchange(f.wants_state, true)) return;
     f.part_of = 0;
     serve_states(now, out);
 }
 
-template <class M>
-coterie::detail::transfer_limits basic_leader_follower<M>::transfer_limits() const noexcept {
+template <class Lazy>
+coterie::detail::transfer_limits basic_leader_follower<Lazy>::transfer_limits() const noexcept {
     constexpr std::chrono::nanoseconds day = std::chrono::hours(24);
     // Each part repeats where the epochs began.
     const std::size_t starts = leaving_.starts.starts().size() * start_bytes;
@@ -110,8 +110,8 @@ coterie::detail::transfer_limits basic_leader_follower<M>::transfer_limits() con
             .timeout = std::min(options_.answer_timeout, day)};
 }
 
-template <class M>
-void basic_leader_follower<M>::serve_states(steady_time now, output& out) {
+template <class Lazy>
+void basic_leader_follower<Lazy>::serve_states(steady_time now, output& out) {
     bool is_served_to_any = false;
     for (follower& f : followers_) {
         expire_transfer(f, now, out);
@@ -134,8 +134,8 @@ void basic_leader_follower<M>::serve_states(steady_time now, output& out) {
     if (!is_served_to_any) leaving_ = {};
 }
 
-template <class M>
-void basic_leader_follower<M>::expire_transfer(follower& f, steady_time now, output& out) {
+template <class Lazy>
+void basic_leader_follower<Lazy>::expire_transfer(follower& f, steady_time now, output& out) {
     if (f.catch_up_from == 0) return;
     const bool has_sent_all = f.transfer.next() == leaving_.bytes.size();
     if (coterie::detail::first_needed(f.catch_up_from, f.matched) <= log_.base()) {
@@ -148,9 +148,9 @@ void basic_leader_follower<M>::expire_transfer(follower& f, steady_time now, out
     }
 }
 
-template <class M>
-void basic_leader_follower<M>::fail_transfer(follower& f, transfer_failure why, steady_time now,
-                                             output& out) {
+template <class Lazy>
+void basic_leader_follower<Lazy>::fail_transfer(follower& f, transfer_failure why, steady_time now,
+                                                output& out) {
     if (is_served(f)) why = f.transfer.explain(why, f.heard_at);
     f.part_of = 0;
     f.catch_up_from = 0;
@@ -158,9 +158,9 @@ void basic_leader_follower<M>::fail_transfer(follower& f, transfer_failure why, 
         tell({.what = kind::snapshot_failed, .node = f.name}, out);
 }
 
-template <class M>
-auto basic_leader_follower<M>::send_snapshot(std::vector<std::byte> state, steady_time now,
-                                             output& out) -> result<void> {
+template <class Lazy>
+auto basic_leader_follower<Lazy>::send_snapshot(std::vector<std::byte> state, steady_time now,
+                                                output& out) -> result<void> {
     if (!is_leader_) return no(error::not_leader);
     if (arriving_.is_own || is_state_lost_) return no(error::no_state);
     if (state.size() > options_.max_snapshot_bytes) {
@@ -177,8 +177,8 @@ auto basic_leader_follower<M>::send_snapshot(std::vector<std::byte> state, stead
     return {};
 }
 
-template <class M>
-void basic_leader_follower<M>::send_parts(follower& f, steady_time now, output& out) {
+template <class Lazy>
+void basic_leader_follower<Lazy>::send_parts(follower& f, steady_time now, output& out) {
     if (std::exchange(f.part_of, leaving_.number) != leaving_.number) f.transfer = {};
     f.catch_up_from = leaving_.starts.base() + 1;
     if (f.is_full || f.lacks_members) return;
@@ -199,9 +199,9 @@ void basic_leader_follower<M>::send_parts(follower& f, steady_time now, output& 
     f.transfer.probe(f.heard_at, now, limits, send_part);
 }
 
-template <class M>
-void basic_leader_follower<M>::take_state_answer(follower& f, const message& m, steady_time now,
-                                                 output& out) {
+template <class Lazy>
+void basic_leader_follower<Lazy>::take_state_answer(follower& f, const message& m, steady_time now,
+                                                    output& out) {
     // The follower asks for a tag (see asks_for_tag), and the host now knows that it reads one.
     if (m.number == 0 && !std::exchange(f.is_greeted, true))
         return stream_changed(f.name, stream_state::ready, now, out);
@@ -216,8 +216,8 @@ void basic_leader_follower<M>::take_state_answer(follower& f, const message& m, 
 
 // --- details: from a leader ------------------------------------------------------------------------
 
-template <class M>
-auto basic_leader_follower<M>::take_state(const std::string& from, const message& m, output& out)
+template <class Lazy>
+auto basic_leader_follower<Lazy>::take_state(const std::string& from, const message& m, output& out)
     -> result<void> {
     // The application has not tried to load even its own state.
     if (arriving_.is_own && !is_state_lost_) return {};
@@ -242,9 +242,9 @@ auto basic_leader_follower<M>::take_state(const std::string& from, const message
     return {};
 }
 
-template <class M>
+template <class Lazy>
 template <std::predicate<std::span<const std::byte>> F>
-bool basic_leader_follower<M>::install_snapshot(output& out, F&& load) {
+bool basic_leader_follower<Lazy>::install_snapshot(output& out, F&& load) {
     if (!arriving_.is_ready) return false;
     const bool is_own = arriving_.is_own;
     const bool is_known = has(arriving_.starts);
@@ -274,8 +274,8 @@ bool basic_leader_follower<M>::install_snapshot(output& out, F&& load) {
     return true;
 }
 
-template <class M>
-void basic_leader_follower<M>::replace_log(arriving_state a, output& out) {
+template <class Lazy>
+void basic_leader_follower<Lazy>::replace_log(arriving_state a, output& out) {
     const std::uint64_t equal = log_.common_with(a.starts);
     if (equal < log_.last()) {
         discarded_ += log_.last() - equal;

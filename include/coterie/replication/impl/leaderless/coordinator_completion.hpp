@@ -17,8 +17,8 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_coordinator<Key, Value, Mistakes>::advance(request& q, output& out) {
+template <class Key, replicated_value Value>
+void basic_coordinator<Key, Value>::advance(request& q, output& out) {
     using quorum::verdict;
     switch (q.at) {
         case phase::reading: advance_read(q, out); break;
@@ -41,8 +41,8 @@ void basic_coordinator<Key, Value, Mistakes>::advance(request& q, output& out) {
     if (q.at == phase::settled && q.id != 0) settle(q, out);
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_coordinator<Key, Value, Mistakes>::advance_read(request& q, output& out) {
+template <class Key, replicated_value Value>
+void basic_coordinator<Key, Value>::advance_read(request& q, output& out) {
     const quorum::verdict v = q.votes->state();
     if (v == quorum::verdict::impossible) return finish(q, outcome::partial, out);
     if (v != quorum::verdict::reached) return;
@@ -57,8 +57,8 @@ void basic_coordinator<Key, Value, Mistakes>::advance_read(request& q, output& o
     write_back(q, out);
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_coordinator<Key, Value, Mistakes>::write_back(request& q, output& out) {
+template <class Key, replicated_value Value>
+void basic_coordinator<Key, Value>::write_back(request& q, output& out) {
     q.at = phase::writing_back;
     q.needs = q.to_hold;
     q.reserved = {};
@@ -80,8 +80,8 @@ void basic_coordinator<Key, Value, Mistakes>::write_back(request& q, output& out
     advance(q, out);
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_coordinator<Key, Value, Mistakes>::finish(request& q, outcome result, output& out) {
+template <class Key, replicated_value Value>
+void basic_coordinator<Key, Value>::finish(request& q, outcome result, output& out) {
     const requirement& lacking =
         q.disks.has_value() && q.votes->state() == quorum::verdict::reached ? q.on_disk : q.needs;
     const auto [needed, got] =
@@ -97,8 +97,8 @@ void basic_coordinator<Key, Value, Mistakes>::finish(request& q, outcome result,
 }
 
 /// After the answer: brings replicas up to date, and closes the request when nothing is left to do.
-template <class Key, replicated_value Value, class Mistakes>
-void basic_coordinator<Key, Value, Mistakes>::settle(request& q, output& out) {
+template <class Key, replicated_value Value>
+void basic_coordinator<Key, Value>::settle(request& q, output& out) {
     if (q.is_read && q.repair != read_repair::none) {
         for (const unsigned slot : q.behind) {
             ++counts_.repairs;
@@ -112,8 +112,8 @@ void basic_coordinator<Key, Value, Mistakes>::settle(request& q, output& out) {
     if (q.asked.empty() || !has_more_to_do) close(q);
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_coordinator<Key, Value, Mistakes>::on_due(request& q, steady_time now, output& out) {
+template <class Key, replicated_value Value>
+void basic_coordinator<Key, Value>::on_due(request& q, steady_time now, output& out) {
     const bool is_late = now >= q.deadline;
     const bool is_slow = now >= saturating_add(q.began, options_.hint_after);
     q.due = q.deadline;
@@ -146,8 +146,8 @@ void basic_coordinator<Key, Value, Mistakes>::on_due(request& q, steady_time now
         q.due = std::min(q.deadline, saturating_add(now, options_.hint_after));
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_coordinator<Key, Value, Mistakes>::tick(steady_time now, output& out) {
+template <class Key, replicated_value Value>
+void basic_coordinator<Key, Value>::tick(steady_time now, output& out) {
     if (!due_.has_value() || now < *due_) return;
     parts_.tick(now);
     due_ = parts_.next_deadline();

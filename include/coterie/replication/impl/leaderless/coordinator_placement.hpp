@@ -29,11 +29,10 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
-template <class Key, replicated_value Value, class Mistakes>
-basic_coordinator<Key, Value, Mistakes>::basic_coordinator(store_identity<Key> identity,
-                                                           ring_view view,
-                                                           const coordinator_options& options,
-                                                           any_wall_clock clock)
+template <class Key, replicated_value Value>
+basic_coordinator<Key, Value>::basic_coordinator(store_identity<Key> identity, ring_view view,
+                                                 const coordinator_options& options,
+                                                 any_wall_clock clock)
     : identity_(std::move(identity)),
       options_(coterie::detail::checked(options)),
       made_at_(clock.now()),
@@ -44,8 +43,8 @@ basic_coordinator<Key, Value, Mistakes>::basic_coordinator(store_identity<Key> i
     set_ring(ring_view(view_));
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_coordinator<Key, Value, Mistakes>::set_ring(const ring_view& view) {
+template <class Key, replicated_value Value>
+void basic_coordinator<Key, Value>::set_ring(const ring_view& view) {
     if (view.number() < view_.number()) return;
     view_ = view;
     clock_->set_view(identity_.name, view_);
@@ -64,9 +63,8 @@ void basic_coordinator<Key, Value, Mistakes>::set_ring(const ring_view& view) {
     }
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-std::vector<std::uint32_t> basic_coordinator<Key, Value, Mistakes>::know(
-    const placement::hash_ring& ring) {
+template <class Key, replicated_value Value>
+std::vector<std::uint32_t> basic_coordinator<Key, Value>::know(const placement::hash_ring& ring) {
     std::vector<std::uint32_t> numbers;
     for (const placement::node& n : ring.nodes()) {
         const auto [known, is_new] = numbers_.emplace(n.name, 0);
@@ -80,8 +78,8 @@ std::vector<std::uint32_t> basic_coordinator<Key, Value, Mistakes>::know(
 }
 
 /// Returns the number of the new peer. A free place has no name.
-template <class Key, replicated_value Value, class Mistakes>
-std::uint32_t basic_coordinator<Key, Value, Mistakes>::add_peer(const std::string& name) {
+template <class Key, replicated_value Value>
+std::uint32_t basic_coordinator<Key, Value>::add_peer(const std::string& name) {
     auto place = std::ranges::find(peers_, std::string_view(), &peer::name);
     if (place == peers_.end()) place = peers_.emplace(place);
     place->name = name;
@@ -89,8 +87,8 @@ std::uint32_t basic_coordinator<Key, Value, Mistakes>::add_peer(const std::strin
 }
 
 /// Frees the places of the nodes that have left the ring, unless a request in flight still refers to them.
-template <class Key, replicated_value Value, class Mistakes>
-void basic_coordinator<Key, Value, Mistakes>::forget_former_peers() {
+template <class Key, replicated_value Value>
+void basic_coordinator<Key, Value>::forget_former_peers() {
     std::vector<bool> is_used(peers_.size());
     for (const request& q : requests_) {
         if (q.id == 0) continue;
@@ -105,9 +103,9 @@ void basic_coordinator<Key, Value, Mistakes>::forget_former_peers() {
     }
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_coordinator<Key, Value, Mistakes>::set_reachable(std::string_view node,
-                                                            bool is_reachable, steady_time now) {
+template <class Key, replicated_value Value>
+void basic_coordinator<Key, Value>::set_reachable(std::string_view node, bool is_reachable,
+                                                  steady_time now) {
     const auto known = numbers_.find(node);
     if (known == numbers_.end() || peers_[known->second].is_reachable == is_reachable) return;
     peers_[known->second].is_reachable = is_reachable;
@@ -121,8 +119,8 @@ void basic_coordinator<Key, Value, Mistakes>::set_reachable(std::string_view nod
     }
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_coordinator<Key, Value, Mistakes>::locate(request& q) {
+template <class Key, replicated_value Value>
+void basic_coordinator<Key, Value>::locate(request& q) {
     q.size = 0;
     q.ring = view_.number();
     q.now = q.next = q.reserved = q.asked = q.tried = q.holders = q.behind = q.stood_in_for = {};
@@ -141,8 +139,8 @@ void basic_coordinator<Key, Value, Mistakes>::locate(request& q) {
 }
 
 /// Leaves this node alone among the replicas. Returns: false where it is none.
-template <class Key, replicated_value Value, class Mistakes>
-bool basic_coordinator<Key, Value, Mistakes>::keep_own(request& q) const {
+template <class Key, replicated_value Value>
+bool basic_coordinator<Key, Value>::keep_own(request& q) const {
     unsigned own = 0;
     while (own < q.size && at(q, own).name != identity_.name) ++own;
     if (own == q.size) return false;
@@ -154,8 +152,8 @@ bool basic_coordinator<Key, Value, Mistakes>::keep_own(request& q) const {
 }
 
 /// The nodes on the ring after the replicas, as far as they are in reach.
-template <class Key, replicated_value Value, class Mistakes>
-void basic_coordinator<Key, Value, Mistakes>::find_candidates(request& q) {
+template <class Key, replicated_value Value>
+void basic_coordinator<Key, Value>::find_candidates(request& q) {
     q.has_candidates = true;
     const std::size_t most = q.size + max_slots / 3;
     for (const placement::node_index n : view_.now().preference_list(q.token, most)) {
@@ -173,8 +171,8 @@ void basic_coordinator<Key, Value, Mistakes>::find_candidates(request& q) {
     }
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-std::optional<unsigned> basic_coordinator<Key, Value, Mistakes>::take_stand_in(request& q) {
+template <class Key, replicated_value Value>
+std::optional<unsigned> basic_coordinator<Key, Value>::take_stand_in(request& q) {
     if (!q.has_candidates) find_candidates(q);
     if (q.candidates.empty() || q.size == max_slots) return std::nullopt;
     const std::uint32_t node = q.candidates.back();

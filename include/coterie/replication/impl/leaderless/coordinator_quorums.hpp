@@ -20,11 +20,10 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
-template <class Key, replicated_value Value, class Mistakes>
-bool basic_coordinator<Key, Value, Mistakes>::demand(const request& q, requirement& needs,
-                                                     unsigned count, unsigned primaries,
-                                                     quorum::consistency_level level,
-                                                     bool is_write) const {
+template <class Key, replicated_value Value>
+bool basic_coordinator<Key, Value>::demand(const request& q, requirement& needs, unsigned count,
+                                           unsigned primaries, quorum::consistency_level level,
+                                           bool is_write) const {
     needs.clear();
     for (const slot_set ring : {q.now, q.next}) {
         if (ring.empty()) continue;
@@ -39,11 +38,10 @@ bool basic_coordinator<Key, Value, Mistakes>::demand(const request& q, requireme
     return true;
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-bool basic_coordinator<Key, Value, Mistakes>::demand_by_level(const request& q, requirement& needs,
-                                                              slot_set ring,
-                                                              quorum::consistency_level level,
-                                                              bool is_write) const {
+template <class Key, replicated_value Value>
+bool basic_coordinator<Key, Value>::demand_by_level(const request& q, requirement& needs,
+                                                    slot_set ring, quorum::consistency_level level,
+                                                    bool is_write) const {
     using quorum::consistency_level;
     using quorum::level_rule;
     if (quorum::is_serial(level)) return false;
@@ -82,9 +80,9 @@ bool basic_coordinator<Key, Value, Mistakes>::demand_by_level(const request& q, 
 }
 
 /// Returns: whether a quorum is possible.
-template <class Key, replicated_value Value, class Mistakes>
-bool basic_coordinator<Key, Value, Mistakes>::begin_votes(request& q, std::optional<vote>& votes,
-                                                          const requirement& needs) {
+template <class Key, replicated_value Value>
+bool basic_coordinator<Key, Value>::begin_votes(request& q, std::optional<vote>& votes,
+                                                const requirement& needs) {
     const slot_set replicas = q.now | q.next;
     votes.emplace(quorum::rule_ref(needs), replicas | q.reserved);
     for (const unsigned slot : replicas)

@@ -29,10 +29,9 @@
 namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// Refuses what no replica could receive: the request would only time out.
-template <class Key, replicated_value Value, class Mistakes>
+template <class Key, replicated_value Value>
 template <class T>
-expected<void, not_sent> basic_coordinator<Key, Value, Mistakes>::check_payload(const Key& key,
-                                                                                const T& x) {
+expected<void, not_sent> basic_coordinator<Key, Value>::check_payload(const Key& key, const T& x) {
     const auto checked = detail::read_back(key, x, limits_, scratch_);
     if (checked.has_value()) return {};
     const bool is_large = checked.error() == decode_errc::limit_exceeded ||
@@ -42,9 +41,9 @@ expected<void, not_sent> basic_coordinator<Key, Value, Mistakes>::check_payload(
 
 /// Opens a request and returns `begin(request)`. Users' code runs up to the last message, which copies the key, so an
 /// exception takes back the request with the messages that it has made so far.
-template <class Key, replicated_value Value, class Mistakes>
+template <class Key, replicated_value Value>
 template <class Begin>
-expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::begin_request(
+expected<std::uint64_t, not_sent> basic_coordinator<Key, Value>::begin_request(
     const Key& key, std::chrono::nanoseconds timeout, steady_time now, output& out, Begin begin) {
     request* const opened = open(key, timeout, now);
     if (opened == nullptr) return unexpected(not_sent::overloaded);
@@ -59,9 +58,9 @@ expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::begin
 }
 
 /// Returns: a request, or null where there are too many.
-template <class Key, replicated_value Value, class Mistakes>
-auto basic_coordinator<Key, Value, Mistakes>::open(const Key& key, std::chrono::nanoseconds timeout,
-                                                   steady_time now) -> request* {
+template <class Key, replicated_value Value>
+auto basic_coordinator<Key, Value>::open(const Key& key, std::chrono::nanoseconds timeout,
+                                         steady_time now) -> request* {
     if (requests_.empty()) {
         writer_ = {.id = number_of(identity_.name),
                    .incarnation = detail::life_number(identity_, made_at_, now)};
@@ -98,36 +97,36 @@ auto basic_coordinator<Key, Value, Mistakes>::open(const Key& key, std::chrono::
 }
 
 /// Gives a request a new number, so that responses to its earlier messages no longer count.
-template <class Key, replicated_value Value, class Mistakes>
-void basic_coordinator<Key, Value, Mistakes>::renumber(request& q, std::uint64_t place) {
+template <class Key, replicated_value Value>
+void basic_coordinator<Key, Value>::renumber(request& q, std::uint64_t place) {
     // 46 bits that are not all zero, and 16 for its place.
     sequence_ = sequence_ % ((std::uint64_t{1} << 46) - 1) + 1;
     q.id = sequence_ << 16 | (place & 0xFFFF);
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_coordinator<Key, Value, Mistakes>::release(request& q) {
+template <class Key, replicated_value Value>
+void basic_coordinator<Key, Value>::release(request& q) {
     free_.push_back(static_cast<std::uint32_t>(q.id & 0xFFFF));
     q.id = 0;
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_coordinator<Key, Value, Mistakes>::clear(request& q) {
+template <class Key, replicated_value Value>
+void basic_coordinator<Key, Value>::clear(request& q) {
     q.value = q.seen = Value();
     q.update.reset();
     q.fingerprints.clear();
     q.is_cleared = true;
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-unexpected<not_sent> basic_coordinator<Key, Value, Mistakes>::refuse(request& q, not_sent why) {
+template <class Key, replicated_value Value>
+unexpected<not_sent> basic_coordinator<Key, Value>::refuse(request& q, not_sent why) {
     ++counts_.unavailable;
     close(q);
     return unexpected(why);
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::begin_read(
+template <class Key, replicated_value Value>
+expected<std::uint64_t, not_sent> basic_coordinator<Key, Value>::begin_read(
     request& q, const Value* seen, const read_options& options, steady_time now, output& out) {
     if (const auto fits = check_payload(q.key, nothing()); !fits.has_value())
         return refuse(q, fits.error());
@@ -170,8 +169,8 @@ expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::begin
     return q.id;
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::write(
+template <class Key, replicated_value Value>
+expected<std::uint64_t, not_sent> basic_coordinator<Key, Value>::write(
     const Key& key, const typename Value::update& update, const write_options& options,
     steady_time now, output& out) {
     return begin_request(key, options.timeout, now, out,
@@ -187,8 +186,8 @@ expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::write
                          });
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::begin_write(
+template <class Key, replicated_value Value>
+expected<std::uint64_t, not_sent> basic_coordinator<Key, Value>::begin_write(
     request& q, const typename Value::update& update, const write_options& options, steady_time now,
     output& out) {
     q.is_read = false;
@@ -231,10 +230,9 @@ expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::begin
     return q.id;
 }
 
-template <class Key, replicated_value Value, class Mistakes>
+template <class Key, replicated_value Value>
 template <class What>
-void basic_coordinator<Key, Value, Mistakes>::send(request& q, unsigned slot, What&& what,
-                                                   output& out) {
+void basic_coordinator<Key, Value>::send(request& q, unsigned slot, What&& what, output& out) {
     auto& sent = out.messages.emplace_back();
     // A datagram may arrive twice, and no replica remembers its requests for ever. A replica could also take one copy
     // and refuse the other, and a second replica would then apply the update again. A stream delivers at most once.
@@ -245,18 +243,17 @@ void basic_coordinator<Key, Value, Mistakes>::send(request& q, unsigned slot, Wh
     sent.message.what = std::forward<What>(what);
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_coordinator<Key, Value, Mistakes>::ask_for_value(request& q, unsigned slot,
-                                                            output& out) {
+template <class Key, replicated_value Value>
+void basic_coordinator<Key, Value>::ask_for_value(request& q, unsigned slot, output& out) {
     const bool only_fingerprint = q.by_fingerprint && !(q.asked | q.votes->answers()).empty();
     q.asked.insert(slot);
     send(q, slot, read_request<Key>{q.key, only_fingerprint, q.max_age.count() > 0}, out);
 }
 
 /// The nearest of some nodes that are in reach.
-template <class Key, replicated_value Value, class Mistakes>
-std::optional<unsigned> basic_coordinator<Key, Value, Mistakes>::nearest(const request& q,
-                                                                         slot_set some) const {
+template <class Key, replicated_value Value>
+std::optional<unsigned> basic_coordinator<Key, Value>::nearest(const request& q,
+                                                               slot_set some) const {
     std::optional<unsigned> best;
     for (const unsigned slot : some)
         if (is_reachable(q, slot) &&
@@ -266,8 +263,8 @@ std::optional<unsigned> basic_coordinator<Key, Value, Mistakes>::nearest(const r
 }
 
 /// Asks the nearest ones, until a quorum could answer.
-template <class Key, replicated_value Value, class Mistakes>
-void basic_coordinator<Key, Value, Mistakes>::ask_enough(request& q, output& out) {
+template <class Key, replicated_value Value>
+void basic_coordinator<Key, Value>::ask_enough(request& q, output& out) {
     slot_set chosen = q.votes->answers() | q.asked;
     for (std::uint8_t distance = 0; distance < 3; ++distance) {
         for (unsigned slot = 0; slot < q.size; ++slot) {
@@ -281,8 +278,8 @@ void basic_coordinator<Key, Value, Mistakes>::ask_enough(request& q, output& out
 }
 
 /// Returns: false where all were asked.
-template <class Key, replicated_value Value, class Mistakes>
-bool basic_coordinator<Key, Value, Mistakes>::ask_one_more(request& q, output& out) {
+template <class Key, replicated_value Value>
+bool basic_coordinator<Key, Value>::ask_one_more(request& q, output& out) {
     std::optional<unsigned> next =
         nearest(q, slot_set::all(q.size) - q.votes->answers() - q.asked - q.votes->failures());
     if (!next.has_value() && q.is_sloppy && q.is_read) next = take_stand_in(q);
@@ -292,16 +289,15 @@ bool basic_coordinator<Key, Value, Mistakes>::ask_one_more(request& q, output& o
     return true;
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_coordinator<Key, Value, Mistakes>::send_value(request& q, unsigned slot,
-                                                         wanted_answers answers,
-                                                         std::string hinted_for, output& out) {
+template <class Key, replicated_value Value>
+void basic_coordinator<Key, Value>::send_value(request& q, unsigned slot, wanted_answers answers,
+                                               std::string hinted_for, output& out) {
     if (answers != wanted_answers()) q.asked.insert(slot);
     send(q, slot, write_request<Key, Value>{q.key, q.value, answers, std::move(hinted_for)}, out);
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_coordinator<Key, Value, Mistakes>::send_to_all(request& q, output& out) {
+template <class Key, replicated_value Value>
+void basic_coordinator<Key, Value>::send_to_all(request& q, output& out) {
     q.at = phase::writing;
     const slot_set all = q.now | q.next;
     for (const unsigned slot : all - q.holders) {
@@ -313,8 +309,8 @@ void basic_coordinator<Key, Value, Mistakes>::send_to_all(request& q, output& ou
 }
 
 /// Gives a replica's write to a node that stands in for it.
-template <class Key, replicated_value Value, class Mistakes>
-void basic_coordinator<Key, Value, Mistakes>::hint(request& q, unsigned slot, output& out) {
+template <class Key, replicated_value Value>
+void basic_coordinator<Key, Value>::hint(request& q, unsigned slot, output& out) {
     if (options_.hint_after.count() == 0 && !q.is_sloppy) return;
     if (q.stood_in_for.contains(slot)) return;
     const std::optional<unsigned> other = take_stand_in(q);
@@ -324,9 +320,8 @@ void basic_coordinator<Key, Value, Mistakes>::hint(request& q, unsigned slot, ou
     send_value(q, *other, q.is_sloppy ? q.answers : wanted_answers(), at(q, slot).name, out);
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_coordinator<Key, Value, Mistakes>::hint_missing(request& q, bool only_unreachable,
-                                                           output& out) {
+template <class Key, replicated_value Value>
+void basic_coordinator<Key, Value>::hint_missing(request& q, bool only_unreachable, output& out) {
     for (const unsigned slot : (q.now | q.next) & q.asked)
         if (!only_unreachable || !is_reachable(q, slot)) hint(q, slot, out);
 }

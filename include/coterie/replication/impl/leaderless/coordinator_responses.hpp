@@ -19,25 +19,27 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
-template <class Key, replicated_value Value, class Mistakes>
-auto basic_coordinator<Key, Value, Mistakes>::find(std::uint64_t id) -> request* {
+template <class Key, replicated_value Value>
+auto basic_coordinator<Key, Value>::find(std::uint64_t id) -> request* {
     const std::size_t place = id & 0xFFFF;
     if (place >= requests_.size() || requests_[place].id == 0) return nullptr;
     request& q = requests_[place];
     return q.id == id ? &q : nullptr;
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-std::optional<unsigned> basic_coordinator<Key, Value, Mistakes>::slot_of(
-    const request& q, const address& node) const {
+template <class Key, replicated_value Value>
+std::optional<unsigned> basic_coordinator<Key, Value>::slot_of(const request& q,
+                                                               const address& node) const {
     for (unsigned slot = 0; slot < q.size; ++slot)
         if (at(q, slot).name == node) return slot;
     return std::nullopt;
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-expected<void, store_message_errc> basic_coordinator<Key, Value, Mistakes>::receive(
-    const address& from, const message& m, steady_time now, output& out) {
+template <class Key, replicated_value Value>
+expected<void, store_message_errc> basic_coordinator<Key, Value>::receive(const address& from,
+                                                                          const message& m,
+                                                                          steady_time now,
+                                                                          output& out) {
     if (m.is_about_clocks()) {
         clock_->take(from, m.request, m.told_time(), now);
         resume_writes(now, out);
@@ -83,9 +85,9 @@ expected<void, store_message_errc> basic_coordinator<Key, Value, Mistakes>::rece
 }
 
 /// Merges what a replica has, and remembers who lacks something of it.
-template <class Key, replicated_value Value, class Mistakes>
-void basic_coordinator<Key, Value, Mistakes>::absorb(request& q, unsigned slot, const Value& value,
-                                                     bool is_durable) {
+template <class Key, replicated_value Value>
+void basic_coordinator<Key, Value>::absorb(request& q, unsigned slot, const Value& value,
+                                           bool is_durable) {
     q.has_state = true;
     const bool lacks_some = !(q.value <= value);
     if (!(value <= q.value)) {
@@ -99,10 +101,10 @@ void basic_coordinator<Key, Value, Mistakes>::absorb(request& q, unsigned slot, 
         q.holders.insert(slot);
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_coordinator<Key, Value, Mistakes>::on_state(request& q, unsigned slot,
-                                                       const state_answer<Value>& state,
-                                                       steady_time now, output& out) {
+template <class Key, replicated_value Value>
+void basic_coordinator<Key, Value>::on_state(request& q, unsigned slot,
+                                             const state_answer<Value>& state, steady_time now,
+                                             output& out) {
     if (q.at == phase::updating) {
         // The replica that has made the update has it on disk.
         q.asked = {};
@@ -144,8 +146,8 @@ void basic_coordinator<Key, Value, Mistakes>::on_state(request& q, unsigned slot
 }
 
 /// Who has the same as somebody who has sent it needs not send it.
-template <class Key, replicated_value Value, class Mistakes>
-void basic_coordinator<Key, Value, Mistakes>::match_fingerprints(request& q, output& out) {
+template <class Key, replicated_value Value>
+void basic_coordinator<Key, Value>::match_fingerprints(request& q, output& out) {
     if (!q.has_state || q.fingerprints.empty()) return;
     const std::uint64_t print = q.value.fingerprint(identity_.secret);
     for (const auto& [slot, theirs] : q.fingerprints) {
@@ -160,9 +162,9 @@ void basic_coordinator<Key, Value, Mistakes>::match_fingerprints(request& q, out
     q.fingerprints.clear();
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_coordinator<Key, Value, Mistakes>::on_written(request& q, unsigned slot, bool is_durable,
-                                                         output& out) {
+template <class Key, replicated_value Value>
+void basic_coordinator<Key, Value>::on_written(request& q, unsigned slot, bool is_durable,
+                                               output& out) {
     if (q.at == phase::updating && !q.holders.contains(slot)) send_update(q, slot, out);
     if (q.at == phase::reading || q.at == phase::updating || q.at == phase::timing) return;
     // Who has it on disk has it; the other answer may come later, or not at all.
@@ -172,9 +174,9 @@ void basic_coordinator<Key, Value, Mistakes>::on_written(request& q, unsigned sl
     if (is_durable && q.disks.has_value()) q.disks->answered(slot);
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_coordinator<Key, Value, Mistakes>::on_refusal(request& q, unsigned slot, refusal why,
-                                                         output& out) {
+template <class Key, replicated_value Value>
+void basic_coordinator<Key, Value>::on_refusal(request& q, unsigned slot, refusal why,
+                                               output& out) {
     q.asked.erase(slot);
     const bool is_replica = slot < (q.now | q.next).size();
     if (q.at == phase::settled) {

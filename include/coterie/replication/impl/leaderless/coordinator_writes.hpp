@@ -22,22 +22,21 @@ namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// A wrong timestamp cannot be taken back once a replica has stored it, so a write waits for the peers' clocks. A write
 /// that needs no peer must stay available in a partition, and waits only for a moment.
-template <class Key, replicated_value Value, class Mistakes>
-bool basic_coordinator<Key, Value, Mistakes>::may_stamp(const request& q, steady_time now) {
+template <class Key, replicated_value Value>
+bool basic_coordinator<Key, Value>::may_stamp(const request& q, steady_time now) {
     if (clock_->is_confirmed(now)) return true;
     const bool needs_peer = q.needs.missing({}).first > 1 || q.on_disk.missing({}).first > 1;
     return !needs_peer && clock_->is_overdue(now);
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_coordinator<Key, Value, Mistakes>::resume_writes(steady_time now, output& out) {
+template <class Key, replicated_value Value>
+void basic_coordinator<Key, Value>::resume_writes(steady_time now, output& out) {
     for (request& q : requests_)
         if (q.id != 0 && q.at == phase::awaiting_clock) resume_write(q, now, out);
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_coordinator<Key, Value, Mistakes>::resume_write(request& q, steady_time now,
-                                                           output& out) {
+template <class Key, replicated_value Value>
+void basic_coordinator<Key, Value>::resume_write(request& q, steady_time now, output& out) {
     if (!q.update.has_value() || !may_stamp(q, now)) return;
     if (const auto sent = send_write(q, *q.update, now, out); !sent.has_value()) {
         finish(q, sent.error() == not_sent::unavailable ? outcome::partial : outcome::refused, out);
@@ -53,10 +52,9 @@ void basic_coordinator<Key, Value, Mistakes>::resume_write(request& q, steady_ti
 // --- details: the read before a write ----------------------------------------------------------------
 
 /// Decides whether a write reads first, and from how many replicas.
-template <class Key, replicated_value Value, class Mistakes>
-void basic_coordinator<Key, Value, Mistakes>::plan_read(request& q,
-                                                        const typename Value::update& update,
-                                                        const write_options& options) const {
+template <class Key, replicated_value Value>
+void basic_coordinator<Key, Value>::plan_read(request& q, const typename Value::update& update,
+                                              const write_options& options) const {
     // So many replicas are asked that one of them knows of each write that has ended.
     q.reads_first = options.is_atomic && !detail::needs_state<Value>(update);
     if (q.reads_first) q.to_read = q.needs.meeting_all();
@@ -73,8 +71,8 @@ void basic_coordinator<Key, Value, Mistakes>::plan_read(request& q,
 }
 
 /// Sends the first messages of a write. Errors: why it has sent nothing.
-template <class Key, replicated_value Value, class Mistakes>
-expected<void, not_sent> basic_coordinator<Key, Value, Mistakes>::send_write(
+template <class Key, replicated_value Value>
+expected<void, not_sent> basic_coordinator<Key, Value>::send_write(
     request& q, const typename Value::update& update, steady_time now, output& out) {
     if (!q.reads_first && !detail::needs_state<Value>(update))
         return make_write(q, update, now, out);
@@ -83,8 +81,8 @@ expected<void, not_sent> basic_coordinator<Key, Value, Mistakes>::send_write(
 }
 
 /// Returns: false if too few replicas are in reach.
-template <class Key, replicated_value Value, class Mistakes>
-bool basic_coordinator<Key, Value, Mistakes>::read_first(request& q, output& out) {
+template <class Key, replicated_value Value>
+bool basic_coordinator<Key, Value>::read_first(request& q, output& out) {
     q.at = phase::timing;
     q.to_hold = q.needs;
     q.needs = q.to_read;
@@ -99,9 +97,8 @@ bool basic_coordinator<Key, Value, Mistakes>::read_first(request& q, output& out
     return true;
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_coordinator<Key, Value, Mistakes>::advance_first_read(request& q, steady_time now,
-                                                                 output& out) {
+template <class Key, replicated_value Value>
+void basic_coordinator<Key, Value>::advance_first_read(request& q, steady_time now, output& out) {
     const quorum::verdict verdict = q.votes->state();
     const bool needs_state = detail::needs_state<Value>(*q.update);
     if (verdict == quorum::verdict::impossible)
@@ -123,8 +120,8 @@ void basic_coordinator<Key, Value, Mistakes>::advance_first_read(request& q, ste
 // --- details: applying the update --------------------------------------------------------------------
 
 /// Stamps a write and sends it. Errors: why it has sent nothing.
-template <class Key, replicated_value Value, class Mistakes>
-expected<void, not_sent> basic_coordinator<Key, Value, Mistakes>::make_write(
+template <class Key, replicated_value Value>
+expected<void, not_sent> basic_coordinator<Key, Value>::make_write(
     request& q, const typename Value::update& update, steady_time now, output& out) {
     const auto time = clock_->stamp(now, q.latest);
     if (!time.has_value()) return unexpected(not_sent::clock_failed);
@@ -140,8 +137,8 @@ expected<void, not_sent> basic_coordinator<Key, Value, Mistakes>::make_write(
 }
 
 /// Asks one replica that has the data to make the update. Returns: false where there is none left.
-template <class Key, replicated_value Value, class Mistakes>
-bool basic_coordinator<Key, Value, Mistakes>::ask_for_update(request& q, output& out) {
+template <class Key, replicated_value Value>
+bool basic_coordinator<Key, Value>::ask_for_update(request& q, output& out) {
     q.at = phase::updating;
     const slot_set untried = q.now - q.tried;
     std::optional<unsigned> best = nearest(q, untried & q.holders);
@@ -161,8 +158,8 @@ bool basic_coordinator<Key, Value, Mistakes>::ask_for_update(request& q, output&
     return true;
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_coordinator<Key, Value, Mistakes>::send_update(request& q, unsigned slot, output& out) {
+template <class Key, replicated_value Value>
+void basic_coordinator<Key, Value>::send_update(request& q, unsigned slot, output& out) {
     q.holders.insert(slot);
     q.asked.insert(slot);
     send(q, slot, update_request<Key, Value>{q.key, *q.update}, out);

@@ -29,8 +29,8 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::start(steady_time now, output& out) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::start(steady_time now, output& out) {
     begin_life(now);
     probe_clocks(now, out);
     items_ = item_set(life_, identity_.secret, {.timeout = options_.compare_retry});
@@ -48,8 +48,8 @@ void basic_replica<Key, Value, Mistakes>::start(steady_time now, output& out) {
 
 // --- details: the set of items -----------------------------------------------------------------------
 
-template <class Key, replicated_value Value, class Mistakes>
-auto basic_replica<Key, Value, Mistakes>::item_of(std::uint64_t token, std::uint64_t print) noexcept
+template <class Key, replicated_value Value>
+auto basic_replica<Key, Value>::item_of(std::uint64_t token, std::uint64_t print) noexcept
     -> item_set::item {
     typename item_set::item x{.token = token};
     coterie::detail::store<std::endian::little>(print, x.id.data());
@@ -57,9 +57,9 @@ auto basic_replica<Key, Value, Mistakes>::item_of(std::uint64_t token, std::uint
 }
 
 /// A key has other contents now, by its fingerprints.
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::note_change(std::uint64_t token, std::uint64_t before,
-                                                      std::uint64_t after) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::note_change(std::uint64_t token, std::uint64_t before,
+                                            std::uint64_t after) {
     if (before == after || !compares()) return;
     if (before != 0) (void)items_.erase(item_of(token, before));
     if (after != 0) (void)items_.insert(item_of(token, after));
@@ -67,8 +67,8 @@ void basic_replica<Key, Value, Mistakes>::note_change(std::uint64_t token, std::
 
 // --- details: comparing ------------------------------------------------------------------------------
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::compare_next(steady_time now, output& out) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::compare_next(steady_time now, output& out) {
     if (!judge_mark(now, out)) {
         // The replica may have been paused in the middle of a comparison.
         for (comparison& c : comparisons_) end(c, false, now, out);
@@ -117,16 +117,16 @@ void basic_replica<Key, Value, Mistakes>::compare_next(steady_time now, output& 
         next_comparison_ = std::min(next_turn_, after(options_.compare_retry / 8));
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::compare_now(steady_time now) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::compare_now(steady_time now) {
     if (!compares()) return;
     ranges_.request_all();
     blocked_.retry_all();
     if (is_indexed_) next_comparison_ = now;
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::accept_loss(const std::string& node, steady_time now) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::accept_loss(const std::string& node, steady_time now) {
     if (!compares()) return;
     ranges_.accept_loss(node);
     release_tokens();
@@ -134,8 +134,8 @@ void basic_replica<Key, Value, Mistakes>::accept_loss(const std::string& node, s
 }
 
 /// Sends what items_ asks for or answers, and notes what it has found. `is_complete` is said of the range that was asked for.
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::pass_on(steady_time now, output& out, bool is_complete) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::pass_on(steady_time now, output& out, bool is_complete) {
     for (auto& m : found_.messages) {
         for (comparison& c : comparisons_)
             if (!m.message.is_answer && c.what.peer == m.to && c.what.first == m.message.first)
@@ -173,10 +173,9 @@ void basic_replica<Key, Value, Mistakes>::pass_on(steady_time now, output& out, 
     }
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::on_comparison(const message& m, const range_comparison& c,
-                                                        const address& from, steady_time now,
-                                                        output& out) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::on_comparison(const message& m, const range_comparison& c,
+                                              const address& from, steady_time now, output& out) {
     // Before it knows what it has, a replica would seem to lack everything.
     if (!is_mark_judged_ || label_.is_withheld()) return;
     if (!c.part.is_answer) {
@@ -203,8 +202,8 @@ void basic_replica<Key, Value, Mistakes>::on_comparison(const message& m, const 
 }
 
 /// Answers the first one.
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::on_question(steady_time now, output& out) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::on_question(steady_time now, output& out) {
     const question q = std::move(questions_.front());
     questions_.erase(questions_.begin());
     if (q.ring != view_.number()) return;  // writes by the earlier ring may have come after it
@@ -217,8 +216,8 @@ void basic_replica<Key, Value, Mistakes>::on_question(steady_time now, output& o
 // --- details: copying --------------------------------------------------------------------------------
 
 /// Fetches more of what is missing, or ends the comparison. Then its `search` is 0.
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::go_on(comparison& c, steady_time now, output& out) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::go_on(comparison& c, steady_time now, output& out) {
     // The next fetch waits for the store, so a slow disk holds up the copying instead of filling the memory.
     if (c.search == 0 || !c.is_found || c.request != 0 || c.in_store > 0) return;
     if (c.tokens.empty()) return end(c, !c.is_void, now, out);
@@ -231,11 +230,9 @@ void basic_replica<Key, Value, Mistakes>::go_on(comparison& c, steady_time now, 
            out);
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::on_fetched(const message& m,
-                                                     const fetch_answer<Key, Value>& f,
-                                                     const address& from, steady_time now,
-                                                     output& out) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::on_fetched(const message& m, const fetch_answer<Key, Value>& f,
+                                           const address& from, steady_time now, output& out) {
     if (m.request == message::replica_request)
         readiness_.take_response(from, m.ring > view_.number(), now);
     const auto c = std::ranges::find_if(comparisons_, [&](const comparison& x) {
@@ -280,9 +277,9 @@ void basic_replica<Key, Value, Mistakes>::on_fetched(const message& m,
 }
 
 /// The peer cannot read the first token of the fetch. The others are fetched without it.
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::on_fetch_refused(comparison& c, refusal why,
-                                                           steady_time now, output& out) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::on_fetch_refused(comparison& c, refusal why, steady_time now,
+                                                 output& out) {
     if (c.request == 0 || why == refusal::overloaded)
         return;  // The fetch is repeated when it is due.
     c.request = 0;
@@ -295,15 +292,14 @@ void basic_replica<Key, Value, Mistakes>::on_fetch_refused(comparison& c, refusa
 }
 
 /// Sets a token aside, so that its range can become complete without it.
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::block(comparison& c, std::uint64_t token,
-                                                steady_time now) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::block(comparison& c, std::uint64_t token, steady_time now) {
     if (!blocked_.block(token, ranges_.may_lack_writes(token), options_.compare_retry, now))
         c.is_void = c.needs_pause = true;
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::release_tokens() {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::release_tokens() {
     blocked_.release(
         [this](std::uint64_t token, steady_time t) {
             return ranges_.has_compared_enough(token, t);
@@ -312,10 +308,9 @@ void basic_replica<Key, Value, Mistakes>::release_tokens() {
 }
 
 /// A key that is too large for the store is set aside. Any other failure would meet the next keys too.
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::on_copied(const task& t,
-                                                    std::optional<store_errc> failure,
-                                                    steady_time now, output& out) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::on_copied(const task& t, std::optional<store_errc> failure,
+                                          steady_time now, output& out) {
     if (!failure.has_value()) {
         ++counts_.copied;
         copy_failures_ = 0;
@@ -333,9 +328,9 @@ void basic_replica<Key, Value, Mistakes>::on_copied(const task& t,
     drop_ended();
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::on_fetch(const message& m, const fetch_request& f,
-                                                   const address& from, output& out) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::on_fetch(const message& m, const fetch_request& f,
+                                         const address& from, output& out) {
     if (f.tokens.empty() || f.tokens.size() > most_tokens || deliveries_ >= 64) return;
     ++deliveries_;
     // What does not fit any more is asked for again. A driver that does not know `tokens` reads the first one.
@@ -348,10 +343,9 @@ void basic_replica<Key, Value, Mistakes>::on_fetch(const message& m, const fetch
         {.what = purpose::fetch, .request = m.request, .from = from}, out);
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::on_looked_up(const task& t,
-                                                       store_result<Key, Value>& found,
-                                                       steady_time now, output& out) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::on_looked_up(const task& t, store_result<Key, Value>& found,
+                                             steady_time now, output& out) {
     --deliveries_;
     if (found.bytes > detail::limits_in_parts(limits_).max_bytes)
         return refuse(t.from, t.request, refusal::not_possible, out);
@@ -361,9 +355,8 @@ void basic_replica<Key, Value, Mistakes>::on_looked_up(const task& t,
     if (!found.oversize.empty()) send_in_parts(now, out);
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::end(comparison& c, bool is_good, steady_time now,
-                                              output& out) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::end(comparison& c, bool is_good, steady_time now, output& out) {
     items_.cancel(c.search);
     c.search = 0;
     c.request = 0;

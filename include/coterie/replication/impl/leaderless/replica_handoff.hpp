@@ -28,16 +28,15 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
-template <class Key, replicated_value Value, class Mistakes>
-bool basic_replica<Key, Value, Mistakes>::is_ours(std::uint64_t token) const {
+template <class Key, replicated_value Value>
+bool basic_replica<Key, Value>::is_ours(std::uint64_t token) const {
     // Others know a ring by which any key may be.
     return newest_ring_ > view_.number() || is_paused() || is_replica(identity_.name, token);
 }
 
 /// Whether a node has a key, or is getting it.
-template <class Key, replicated_value Value, class Mistakes>
-bool basic_replica<Key, Value, Mistakes>::is_replica(const std::string& node,
-                                                     std::uint64_t token) const {
+template <class Key, replicated_value Value>
+bool basic_replica<Key, Value>::is_replica(const std::string& node, std::uint64_t token) const {
     const auto has = [&](const placement::hash_ring& ring) {
         return std::ranges::any_of(ring.replicas(token), [&](placement::node_index n) {
             return ring.nodes()[n].name == node;
@@ -46,18 +45,17 @@ bool basic_replica<Key, Value, Mistakes>::is_replica(const std::string& node,
     return has(view_.now()) || (view_.next() != nullptr && has(*view_.next()));
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::forget(std::uint64_t token, const Key& key,
-                                                 const Value& value, output& out) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::forget(std::uint64_t token, const Key& key, const Value& value,
+                                       output& out) {
     ask({.action = store_action::forget, .token = token, .key = key, .value = value},
         {.what = purpose::forget, .key = {token, key}}, out);
 }
 
 /// The value of a key that a node should have: it is sent there now.
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::on_hint_value(const task& t, const Value& value,
-                                                        bool is_held, steady_time now,
-                                                        output& out) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::on_hint_value(const task& t, const Value& value, bool is_held,
+                                              steady_time now, output& out) {
     if (label_.is_withheld() || !admits(t.from, now, out))
         return hints_.call_again(t.from, saturating_add(now, options_.hint_retry));
     // Without the time, the age of a hint is unknown. It can be neither sent nor dropped.
@@ -80,10 +78,10 @@ void basic_replica<Key, Value, Mistakes>::on_hint_value(const task& t, const Val
 }
 
 /// After a change of the ring its new replicas have most keys already. Then they need not be sent once more.
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::send_or_compare(const std::string& to, handover h,
-                                                          bool is_likely_there, steady_time now,
-                                                          output& out) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::send_or_compare(const std::string& to, handover h,
+                                                bool is_likely_there, steady_time now,
+                                                output& out) {
     h.request = message::replica_request | ++last_request_;
     h.bytes = encode(h.value).size();
     const Key& key = h.key.second;
@@ -105,9 +103,9 @@ void basic_replica<Key, Value, Mistakes>::send_or_compare(const std::string& to,
     hints_.call_again(to, window.next_turn(now));
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::on_handed_over(const message& m, const address& from,
-                                                         steady_time now, output& out) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::on_handed_over(const message& m, const address& from,
+                                               steady_time now, output& out) {
     const auto window = handovers_.find(from);
     if (window == handovers_.end()) return;
     const auto* const theirs = std::get_if<fingerprint_answer>(&m.what);
@@ -126,9 +124,8 @@ void basic_replica<Key, Value, Mistakes>::on_handed_over(const message& m, const
 }
 
 /// A key that this node should not have any more, or has got for others before it was restarted.
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::hand_over(const stored_entry<Key, Value>& e,
-                                                    steady_time now) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::hand_over(const stored_entry<Key, Value>& e, steady_time now) {
     const std::pair key(e.token, e.key);
     if (hints_.is_wanted(key)) return;
     const std::size_t bytes = encode(e.key).size() + encode(e.value).size();

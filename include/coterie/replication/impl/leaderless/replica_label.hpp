@@ -19,8 +19,8 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
-template <class Key, replicated_value Value, class Mistakes>
-detail::replica_facts basic_replica<Key, Value, Mistakes>::facts() const {
+template <class Key, replicated_value Value>
+detail::replica_facts basic_replica<Key, Value>::facts() const {
     return {.name = identity_.name,
             .view = view_,
             .ranges = ranges_,
@@ -29,24 +29,24 @@ detail::replica_facts basic_replica<Key, Value, Mistakes>::facts() const {
             .is_store_empty = is_indexed_ && items_.status().items == 0};
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::on_label(const std::optional<store_label>& found,
-                                                   steady_time now, output& out) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::on_label(const std::optional<store_label>& found, steady_time now,
+                                         output& out) {
     counts_.store_unchecked = found.has_value() ? 0 : 1;
     label_.open(found, options_.is_restored, clock_->is_alone(), now);
     if (label_.is_usable()) judge_store(now);
     resume_deferred(now, out);
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::judge_store(steady_time now) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::judge_store(steady_time now) {
     const standing before = label_.standing();
     label_.judge(facts(), now);
     if (label_.standing() != before) compare_now(now);
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::review_store(steady_time now, output& out) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::review_store(steady_time now, output& out) {
     const standing before = label_.standing();
     const bool are_reports_due = label_.review(facts(), now);
     if (label_.standing() != before) compare_now(now);
@@ -61,16 +61,16 @@ void basic_replica<Key, Value, Mistakes>::review_store(steady_time now, output& 
     begin_sync(out);
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::review_store_if_due(steady_time now, output& out) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::review_store_if_due(steady_time now, output& out) {
     const std::optional<steady_time> due = label_.next_review();
     if (due.has_value() && now >= *due) review_store(now, out);
 }
 
 /// A report travels as a fetch of three tokens, so that earlier releases respond to it.
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::send_report(const std::string& to, std::uint64_t request,
-                                                      output& out) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::send_report(const std::string& to, std::uint64_t request,
+                                            output& out) {
     const detail::label_report own = label_.report(ranges_);
     answer(to, request,
            fetch_request{{own.purgeable.word(), own.repaired.word(), own.is_catching_up ? 1U : 0U}},
@@ -78,9 +78,9 @@ void basic_replica<Key, Value, Mistakes>::send_report(const std::string& to, std
 }
 
 /// Returns: whether the message was a report, or the response of an earlier release to one.
-template <class Key, replicated_value Value, class Mistakes>
-bool basic_replica<Key, Value, Mistakes>::take_report(const address& from, const message& m,
-                                                      steady_time now, output& out) {
+template <class Key, replicated_value Value>
+bool basic_replica<Key, Value>::take_report(const address& from, const message& m, steady_time now,
+                                            output& out) {
     if (m.request != report_request && m.request != report_response) return false;
     if (label_.standing() == standing::unread || label_.standing() == standing::of_other_cluster)
         return true;
@@ -99,9 +99,8 @@ bool basic_replica<Key, Value, Mistakes>::take_report(const address& from, const
 }
 
 /// Returns whether keys may be exchanged with a peer, and otherwise asks it for its report.
-template <class Key, replicated_value Value, class Mistakes>
-bool basic_replica<Key, Value, Mistakes>::admits(const address& peer, steady_time now,
-                                                 output& out) {
+template <class Key, replicated_value Value>
+bool basic_replica<Key, Value>::admits(const address& peer, steady_time now, output& out) {
     // After a pause of the process, a message may come before the timer.
     review_store_if_due(now, out);
     if (label_.admits(peer, now) || peer == identity_.name) return true;

@@ -30,10 +30,9 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
-template <class Key, replicated_value Value, class Mistakes>
-basic_replica<Key, Value, Mistakes>::basic_replica(store_identity<Key> identity, ring_view view,
-                                                   const replica_options& options,
-                                                   any_wall_clock clock)
+template <class Key, replicated_value Value>
+basic_replica<Key, Value>::basic_replica(store_identity<Key> identity, ring_view view,
+                                         const replica_options& options, any_wall_clock clock)
     : identity_(std::move(identity)),
       options_(coterie::detail::checked(options)),
       made_at_(clock.now()),
@@ -51,16 +50,16 @@ basic_replica<Key, Value, Mistakes>::basic_replica(store_identity<Key> identity,
     begin_life({});
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::begin_life(steady_time now) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::begin_life(steady_time now) {
     life_ = detail::life_number(identity_, made_at_, now);
     // Answers to an earlier life of this node have other numbers.
     last_request_ = life_ >> 2;
     clock_->set_life(life_);
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::count(store_errc failure) noexcept {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::count(store_errc failure) noexcept {
     switch (failure) {
         case store_errc::no_space: ++counts_.no_space; break;
         case store_errc::too_large: ++counts_.too_large; break;
@@ -68,8 +67,8 @@ void basic_replica<Key, Value, Mistakes>::count(store_errc failure) noexcept {
     }
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-replica_status basic_replica<Key, Value, Mistakes>::status() const {
+template <class Key, replicated_value Value>
+replica_status basic_replica<Key, Value>::status() const {
     replica_status s = counts_;
     s.ring = view_.number();
     s.needs_ring = view_.number() < needed_ring_ ? needed_ring_ : 0;
@@ -91,8 +90,8 @@ replica_status basic_replica<Key, Value, Mistakes>::status() const {
     return s;
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::tick(steady_time now, output& out) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::tick(steady_time now, output& out) {
     probe_clocks(now, out);
     review_store_if_due(now, out);
     while (waiting_.size() < options_.max_waiting) {
@@ -116,8 +115,8 @@ void basic_replica<Key, Value, Mistakes>::tick(steady_time now, output& out) {
     if (next_sync_.has_value() && now >= *next_sync_) begin_sync(out);
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-std::optional<steady_time> basic_replica<Key, Value, Mistakes>::next_deadline() const {
+template <class Key, replicated_value Value>
+std::optional<steady_time> basic_replica<Key, Value>::next_deadline() const {
     std::optional<steady_time> first;
     if (waiting_.size() < options_.max_waiting) first = hints_.next_due();
     const auto add = [&](const std::optional<steady_time>& t) {
@@ -139,8 +138,8 @@ std::optional<steady_time> basic_replica<Key, Value, Mistakes>::next_deadline() 
 
 // --- details: stopping -------------------------------------------------------------------------------
 
-template <class Key, replicated_value Value, class Mistakes>
-std::string basic_replica<Key, Value, Mistakes>::sync_for_stop(bool is_last_stage, output& out) {
+template <class Key, replicated_value Value>
+std::string basic_replica<Key, Value>::sync_for_stop(bool is_last_stage, output& out) {
     // Under load, the store would never be synced if the replica went on taking writes.
     is_closed_ = is_last_stage;
     if (!is_closed_) return {};
@@ -149,9 +148,8 @@ std::string basic_replica<Key, Value, Mistakes>::sync_for_stop(bool is_last_stag
     return is_syncing_ || !syncing_keys_.empty() ? "the store has not synced all writes" : "";
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-std::string basic_replica<Key, Value, Mistakes>::hand_off_all(const auto& is_reachable,
-                                                              steady_time now) {
+template <class Key, replicated_value Value>
+std::string basic_replica<Key, Value>::hand_off_all(const auto& is_reachable, steady_time now) {
     const placement::hash_ring& ring = view_.now();
     if (next_redirect_ == steady_time::min()) {
         for (const placement::node& n : ring.nodes()) reach(n.name, now);
@@ -179,8 +177,8 @@ std::string basic_replica<Key, Value, Mistakes>::hand_off_all(const auto& is_rea
     return awaited;
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-bool basic_replica<Key, Value, Mistakes>::has_keys_of_others() const {
+template <class Key, replicated_value Value>
+bool basic_replica<Key, Value>::has_keys_of_others() const {
     if (!compares() || !is_indexed_) return counts_.passes == 0 || hints_.nodes() > 0;
     bool is_found = false;
     const auto check_first_from = [&](std::uint64_t token) {

@@ -22,9 +22,9 @@
 namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// Returns what is wrong with this node's own store or view, or an empty text.
-template <class Key, replicated_value Value, class Mistakes>
-std::string basic_replica<Key, Value, Mistakes>::find_own_fault(steady_time since, steady_time now,
-                                                                output& out) {
+template <class Key, replicated_value Value>
+std::string basic_replica<Key, Value>::find_own_fault(steady_time since, steady_time now,
+                                                      output& out) {
     if (!label_.is_usable()) return label_.why_not_usable(view_, identity_.name, ranges_, now);
     if (may_have_old_view()) return "waits for the current view of the ring";
     if (compares() && !is_mark_judged_) return "has not read its store yet";
@@ -35,8 +35,8 @@ std::string basic_replica<Key, Value, Mistakes>::find_own_fault(steady_time sinc
 }
 
 /// Returns what a node needs besides the responses of its peers, or an empty text.
-template <class Key, replicated_value Value, class Mistakes>
-std::string basic_replica<Key, Value, Mistakes>::find_unsettled() const {
+template <class Key, replicated_value Value>
+std::string basic_replica<Key, Value>::find_unsettled() const {
     // Without the time, each write with W > 1 times out.
     if (clock_->awaits_time()) return detail::cluster_clock::no_time_text;
     // An operator may now destroy the disk from which the keys were copied.
@@ -47,9 +47,8 @@ std::string basic_replica<Key, Value, Mistakes>::find_unsettled() const {
 }
 
 /// Returns a peer with which a range has yet to be compared for a majority, or an empty text.
-template <class Key, replicated_value Value, class Mistakes>
-std::string basic_replica<Key, Value, Mistakes>::compare_for_majority(steady_time since,
-                                                                      steady_time now) {
+template <class Key, replicated_value Value>
+std::string basic_replica<Key, Value>::compare_for_majority(steady_time since, steady_time now) {
     if (!compares() || readiness_.has_compared(ranges_)) return {};
     std::string awaited = ranges_.request_quorum(
         [&](const std::string& name) { return readiness_.has_responded(name, since); });
@@ -58,9 +57,9 @@ std::string basic_replica<Key, Value, Mistakes>::compare_for_majority(steady_tim
     return awaited;
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-std::string basic_replica<Key, Value, Mistakes>::why_not_healthy(steady_time since, steady_time now,
-                                                                 output& out) {
+template <class Key, replicated_value Value>
+std::string basic_replica<Key, Value>::why_not_healthy(steady_time since, steady_time now,
+                                                       output& out) {
     if (std::string fault = find_own_fault(since, now, out); !fault.empty()) return fault;
     const auto responds = [&](const std::string& name) {
         return readiness_.has_responded(name, since);
@@ -74,9 +73,9 @@ std::string basic_replica<Key, Value, Mistakes>::why_not_healthy(steady_time sin
     return {};
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-std::string basic_replica<Key, Value, Mistakes>::why_not_ready(steady_time since, steady_time now,
-                                                               output& out) {
+template <class Key, replicated_value Value>
+std::string basic_replica<Key, Value>::why_not_ready(steady_time since, steady_time now,
+                                                     output& out) {
     if (!readiness_.has_own_keys(ranges_)) return why_not_healthy(since, now, out);
     std::string awaited = find_own_fault(since, now, out);
     if (!awaited.empty()) return awaited;
@@ -88,9 +87,9 @@ std::string basic_replica<Key, Value, Mistakes>::why_not_ready(steady_time since
     return awaited;
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-std::vector<peer_wait> basic_replica<Key, Value, Mistakes>::waits(const auto& is_reachable,
-                                                                  steady_time now) const {
+template <class Key, replicated_value Value>
+std::vector<peer_wait> basic_replica<Key, Value>::waits(const auto& is_reachable,
+                                                        steady_time now) const {
     if (label_.standing() == standing::awaiting_reports) {
         const std::string name = label_.find_unreported_peer(view_, identity_.name, ranges_, now);
         if (!name.empty()) return {{.peer = name, .cause = wait_cause::replica}};
@@ -117,8 +116,8 @@ std::vector<peer_wait> basic_replica<Key, Value, Mistakes>::waits(const auto& is
 }
 
 /// A probe is a fetch without a number. It passes through the store, and every release responds to it.
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::probe_replicas(steady_time since, output& out) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::probe_replicas(steady_time since, output& out) {
     const auto probe = [&](const std::string& name) {
         if (readiness_.probe(name, since))
             answer(name, message::replica_request, fetch_request{{0}}, out);

@@ -26,10 +26,10 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
-template <class Key, replicated_value Value, class Mistakes>
+template <class Key, replicated_value Value>
 template <class What>
-void basic_replica<Key, Value, Mistakes>::answer(const std::string& to, std::uint64_t request,
-                                                 What&& what, output& out) {
+void basic_replica<Key, Value>::answer(const std::string& to, std::uint64_t request, What&& what,
+                                       output& out) {
     auto& sent = out.messages.emplace_back();
     sent.via = options_.via;
     sent.to = to;
@@ -39,8 +39,8 @@ void basic_replica<Key, Value, Mistakes>::answer(const std::string& to, std::uin
 }
 
 /// Replaces the last message of the output by its first part.
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::send_in_parts(steady_time now, output& out) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::send_in_parts(steady_time now, output& out) {
     auto& last = out.messages.back();
     auto part = sent_parts_.offer(last.to, ++last_request_, encode(last.message), limits_, now);
     if (part.has_value())
@@ -51,10 +51,9 @@ void basic_replica<Key, Value, Mistakes>::send_in_parts(steady_time now, output&
         last.message.what = refusal_answer{refusal::overloaded};
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::on_part(const message& m, const message_part& part,
-                                                  const address& from, steady_time now,
-                                                  output& out) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::on_part(const message& m, const message_part& part,
+                                        const address& from, steady_time now, output& out) {
     if (part.bytes.empty()) {
         if (auto next = sent_parts_.next(from, part, limits_, now))
             answer(from, m.request, *std::move(next), out);
@@ -71,16 +70,16 @@ void basic_replica<Key, Value, Mistakes>::on_part(const message& m, const messag
             c.due = saturating_add(now, detail::doubled(options_.compare_retry, c.attempts, 5));
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::refuse(const std::string& to, std::uint64_t request,
-                                                 refusal why, output& out) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::refuse(const std::string& to, std::uint64_t request, refusal why,
+                                       output& out) {
     ++counts_.refused;
     answer(to, request, refusal_answer{why}, out);
 }
 
 /// Why a request is not carried out, if it is not.
-template <class Key, replicated_value Value, class Mistakes>
-std::optional<refusal> basic_replica<Key, Value, Mistakes>::objection(const message& m) const {
+template <class Key, replicated_value Value>
+std::optional<refusal> basic_replica<Key, Value>::objection(const message& m) const {
     if (may_have_old_view()) return refusal::wrong_ring;
     if (label_.is_withheld()) return refusal::incomplete;
     if (is_closed_ || waiting_.size() >= options_.max_waiting) return refusal::overloaded;
@@ -109,8 +108,8 @@ std::optional<refusal> basic_replica<Key, Value, Mistakes>::objection(const mess
     return is_half_of_it ? std::nullopt : std::optional(refusal::incomplete);
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::ask(operation o, task t, output& out) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::ask(operation o, task t, output& out) {
     waiting_.push_back(std::move(t));
     o.limits = limits_;
     o.purgeable = label_.purgeable();
@@ -119,11 +118,11 @@ void basic_replica<Key, Value, Mistakes>::ask(operation o, task t, output& out) 
     out.events.emplace_back().event = std::move(o);
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-expected<void, store_message_errc> basic_replica<Key, Value, Mistakes>::receive(const address& from,
-                                                                                const message& m,
-                                                                                steady_time now,
-                                                                                output& out) {
+template <class Key, replicated_value Value>
+expected<void, store_message_errc> basic_replica<Key, Value>::receive(const address& from,
+                                                                      const message& m,
+                                                                      steady_time now,
+                                                                      output& out) {
     if (m.is_about_clocks()) {
         on_clock_message(from, m, now, out);
         return {};
@@ -137,9 +136,9 @@ expected<void, store_message_errc> basic_replica<Key, Value, Mistakes>::receive(
     return label_.verdict();
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::handle(const address& from, const message& m,
-                                                 steady_time now, output& out) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::handle(const address& from, const message& m, steady_time now,
+                                       output& out) {
     if (const auto* const part = std::get_if<message_part>(&m.what))
         return on_part(m, *part, from, now, out);
     if (const auto* const comparing = std::get_if<range_comparison>(&m.what))
@@ -166,20 +165,18 @@ void basic_replica<Key, Value, Mistakes>::handle(const address& from, const mess
 }
 
 /// The refused request was a fetch or a handover.
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::on_refusal(const message& m, refusal why,
-                                                     const address& from, steady_time now,
-                                                     output& out) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::on_refusal(const message& m, refusal why, const address& from,
+                                           steady_time now, output& out) {
     for (comparison& c : comparisons_)
         if (c.request == m.request && c.what.peer == from) on_fetch_refused(c, why, now, out);
     drop_ended();
     on_handed_over(m, from, now, out);
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::on_read(const message& m, const read_request<Key>& read,
-                                                  const address& from, steady_time now,
-                                                  output& out) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::on_read(const message& m, const read_request<Key>& read,
+                                        const address& from, steady_time now, output& out) {
     ++counts_.reads;
     const std::uint64_t token = detail::token_for(identity_, read.key);
     ask({.action = store_action::read,
@@ -194,11 +191,9 @@ void basic_replica<Key, Value, Mistakes>::on_read(const message& m, const read_r
         out);
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::on_write(const message& m,
-                                                   const write_request<Key, Value>& write,
-                                                   const address& from, steady_time now,
-                                                   output& out) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::on_write(const message& m, const write_request<Key, Value>& write,
+                                         const address& from, steady_time now, output& out) {
     ++counts_.writes;
     // What is stamped in the future would win for ever.
     const bool is_only_clock = clock_->is_alone() && from == identity_.name;
@@ -240,11 +235,10 @@ void basic_replica<Key, Value, Mistakes>::on_write(const message& m,
         out);
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::on_update(const message& m,
-                                                    const update_request<Key, Value>& update,
-                                                    const address& from, steady_time now,
-                                                    output& out) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::on_update(const message& m,
+                                          const update_request<Key, Value>& update,
+                                          const address& from, steady_time now, output& out) {
     // Coordinators of 0.3.0 and earlier send updates as datagrams, which may come twice.
     if (!updates_.insert(hash_of(identity_.secret, from, m.request), now)) return;
     ++counts_.writes;
@@ -270,9 +264,9 @@ void basic_replica<Key, Value, Mistakes>::on_update(const message& m,
 }
 
 /// So long ago or longer every acknowledged write of a key was made that is here.
-template <class Key, replicated_value Value, class Mistakes>
-std::optional<std::uint64_t> basic_replica<Key, Value, Mistakes>::age_of(const Key& key,
-                                                                         steady_time now) const {
+template <class Key, replicated_value Value>
+std::optional<std::uint64_t> basic_replica<Key, Value>::age_of(const Key& key,
+                                                               steady_time now) const {
     // While the ring changes, some writes may go by the next one already.
     if (!compares() || view_.next() != nullptr) return std::nullopt;
     const std::uint64_t token = detail::token_for(identity_, key);

@@ -27,15 +27,15 @@ namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 // --- details: the background scan --------------------------------------------------------------------
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::verify_now(steady_time now) noexcept {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::verify_now(steady_time now) noexcept {
     // The pass that builds the index reads everything too, and must not begin again.
     (compares() && !is_indexed_ ? is_verifying_ : is_verify_wanted_) = true;
     if (!is_page_asked_) next_page_ = now;
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::ask_for_page(output& out) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::ask_for_page(output& out) {
     next_page_.reset();
     is_page_asked_ = true;
     if (std::exchange(is_verify_wanted_, false)) {
@@ -53,9 +53,9 @@ void basic_replica<Key, Value, Mistakes>::ask_for_page(output& out) {
     ask(std::move(o), {.what = purpose::page}, out);
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::on_page(store_result<Key, Value>& page, steady_time now,
-                                                  output& out) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::on_page(store_result<Key, Value>& page, steady_time now,
+                                        output& out) {
     page_failures_ = 0;
     is_page_asked_ = false;
     auto& entries = page.entries;
@@ -95,9 +95,9 @@ void basic_replica<Key, Value, Mistakes>::on_page(store_result<Key, Value>& page
 }
 
 /// A page succeeds once its damaged rows are dropped. Any other failure is likely to come again.
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::on_page_failed(const store_result<Key, Value>& page,
-                                                         steady_time now) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::on_page_failed(const store_result<Key, Value>& page,
+                                               steady_time now) {
     is_page_asked_ = false;
     const auto pause = std::max(options_.page_interval, options_.compare_retry);
     next_page_ = saturating_add(
@@ -108,9 +108,9 @@ void basic_replica<Key, Value, Mistakes>::on_page_failed(const store_result<Key,
 
 /// The index has a key that the store has not, for example because the token in its row has changed. Operations end in
 /// order, so the index and the page show the same moment. Only tokens that lie wholly in the page can be checked.
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::find_vanished(
-    const std::vector<stored_entry<Key, Value>>& page, bool is_last, steady_time now, output& out) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::find_vanished(const std::vector<stored_entry<Key, Value>>& page,
+                                              bool is_last, steady_time now, output& out) {
     std::vector<std::uint64_t> vanished;
     auto entry = page.begin();
     items_.items().for_each({.token = page_end_.has_value() ? page_end_->first : 0, .hash = 0},
@@ -128,9 +128,8 @@ void basic_replica<Key, Value, Mistakes>::find_vanished(
 }
 
 /// A key of this token is gone. Its reads are refused until comparisons have brought it back.
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::on_damaged(std::uint64_t token, steady_time now,
-                                                     output& out) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::on_damaged(std::uint64_t token, steady_time now, output& out) {
     ++counts_.damaged;
     reindex(token, {});
     // Other keys may have the same token.
@@ -150,9 +149,9 @@ void basic_replica<Key, Value, Mistakes>::on_damaged(std::uint64_t token, steady
 }
 
 /// Replaces what the index has for a token.
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::reindex(
-    std::uint64_t token, const std::vector<stored_entry<Key, Value>>& entries) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::reindex(std::uint64_t token,
+                                        const std::vector<stored_entry<Key, Value>>& entries) {
     std::vector<item_set::item> old;
     items_.items().for_each({.token = token, .hash = 0}, {.token = token, .hash = last_token},
                             [&](const item_position& /*at*/, const item_set::item& x) {
@@ -166,10 +165,9 @@ void basic_replica<Key, Value, Mistakes>::reindex(
 
 // --- details: scans of the application ---------------------------------------------------------------
 
-template <class Key, replicated_value Value, class Mistakes>
-std::optional<std::uint64_t> basic_replica<Key, Value, Mistakes>::scan(std::uint64_t first,
-                                                                       std::size_t max_keys,
-                                                                       output& out) {
+template <class Key, replicated_value Value>
+std::optional<std::uint64_t> basic_replica<Key, Value>::scan(std::uint64_t first,
+                                                             std::size_t max_keys, output& out) {
     if (scans_.size() >= most_scans || waiting_.size() >= options_.max_waiting) return std::nullopt;
     const std::uint64_t request = message::replica_request | ++last_request_;
     scans_.push_back({request, {}});
@@ -183,9 +181,9 @@ std::optional<std::uint64_t> basic_replica<Key, Value, Mistakes>::scan(std::uint
     return request;
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::on_scanned(const task& t, store_result<Key, Value>& page,
-                                                     output& out) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::on_scanned(const task& t, store_result<Key, Value>& page,
+                                           output& out) {
     const auto at = std::ranges::find(scans_, t.request, &scan_slot::first);
     if (at == scans_.end()) return;
     const std::uint64_t last = page.has_more ? page.entries.back().token : last_token;
@@ -204,8 +202,8 @@ void basic_replica<Key, Value, Mistakes>::on_scanned(const task& t, store_result
                                   .result = is_whole ? outcome::ok : outcome::partial}});
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-scanned_page<Key, Value> basic_replica<Key, Value, Mistakes>::take_page(std::uint64_t request) {
+template <class Key, replicated_value Value>
+scanned_page<Key, Value> basic_replica<Key, Value>::take_page(std::uint64_t request) {
     const auto at = std::ranges::find(scans_, request, &scan_slot::first);
     if (at == scans_.end()) return {};
     scanned_page<Key, Value> page = std::move(at->second);

@@ -26,9 +26,9 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::done(store_result<Key, Value>& result, steady_time now,
-                                               output& out) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::done(store_result<Key, Value>& result, steady_time now,
+                                     output& out) {
     COTERIE_ASSERT(!waiting_.empty());
     // The task leaves the queue by splicing, since a move of its key may throw.
     std::list<task> finished;
@@ -111,10 +111,9 @@ void basic_replica<Key, Value, Mistakes>::done(store_result<Key, Value>& result,
     }
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::on_failure(const task& t,
-                                                     store_result<Key, Value>& result,
-                                                     steady_time now, output& out) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::on_failure(const task& t, store_result<Key, Value>& result,
+                                           steady_time now, output& out) {
     const store_errc failure = result.outcome.error();
     if (result.damaged.empty()) count(failure);
     const refusal why = failure == store_errc::failed      ? refusal::store_failed
@@ -134,15 +133,15 @@ void basic_replica<Key, Value, Mistakes>::on_failure(const task& t,
 }
 
 /// Keeps an answer until what has been done so far is durable.
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::hold(const task& t, message m, output& out) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::hold(const task& t, message m, output& out) {
     m.request = t.request;
     unsynced_.push_back({.to = t.from, .what = std::move(m)});
     begin_sync(out);
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::begin_sync(output& out) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::begin_sync(output& out) {
     // The running sync may not cover the latest changes, so their deadline stays.
     if (is_syncing_) return;
     next_sync_.reset();
@@ -153,9 +152,9 @@ void basic_replica<Key, Value, Mistakes>::begin_sync(output& out) {
     out.events.emplace_back().event = sync_request();
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::synced(expected<void, store_errc> result, steady_time now,
-                                                 output& out) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::synced(expected<void, store_errc> result, steady_time now,
+                                       output& out) {
     COTERIE_ASSERT(is_syncing_);
     if (!result.has_value()) count(result.error());
     const auto end = unsynced_.begin() + static_cast<std::ptrdiff_t>(covered_);

@@ -20,15 +20,15 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::probe_clocks(steady_time now, output& out) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::probe_clocks(steady_time now, output& out) {
     clock_->probe(message::replica_request, options_.via, now, out);
     resume_deferred(now, out);
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::on_clock_message(const address& from, const message& m,
-                                                           steady_time now, output& out) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::on_clock_message(const address& from, const message& m,
+                                                 steady_time now, output& out) {
     if (std::holds_alternative<fetch_request>(m.what))
         return answer(from, m.request, fetch_answer<Key, Value>{.clock = clock_->respond(now)},
                       out);
@@ -42,9 +42,8 @@ void basic_replica<Key, Value, Mistakes>::on_clock_message(const address& from, 
 /// Keeps a message back for a moment if its effect depends on the time, and that is not known yet. Returns: whether it
 /// has. A deletion that the other replicas have forgotten could otherwise take along what they have made without it.
 /// Messages also wait for the label of the store, so that none changes a store that is then refused.
-template <class Key, replicated_value Value, class Mistakes>
-bool basic_replica<Key, Value, Mistakes>::defer(const address& from, const message& m,
-                                                steady_time now) {
+template <class Key, replicated_value Value>
+bool basic_replica<Key, Value>::defer(const address& from, const message& m, steady_time now) {
     const bool is_unread = label_.standing() == standing::unread;
     if (!(is_unread || clock_->awaits_time()) || deferred_.size() >= options_.max_waiting)
         return false;
@@ -61,8 +60,8 @@ bool basic_replica<Key, Value, Mistakes>::defer(const address& from, const messa
     return true;
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::resume_deferred(steady_time now, output& out) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::resume_deferred(steady_time now, output& out) {
     const bool must_wait = label_.standing() == standing::unread || clock_->awaits_time();
     if (!deferred_until_.has_value() || (now < *deferred_until_ && must_wait)) return;
     deferred_until_.reset();
@@ -70,16 +69,15 @@ void basic_replica<Key, Value, Mistakes>::resume_deferred(steady_time now, outpu
 }
 
 /// Deletions before this time are forgotten.
-template <class Key, replicated_value Value, class Mistakes>
-causality::hybrid_timestamp basic_replica<Key, Value, Mistakes>::forgotten_before(steady_time now) {
+template <class Key, replicated_value Value>
+causality::hybrid_timestamp basic_replica<Key, Value>::forgotten_before(steady_time now) {
     // NOLINTNEXTLINE(misc-include-cleaner): <chrono> has ceil
     return clock_->before(std::chrono::ceil<std::chrono::milliseconds>(options_.grace), now);
 }
 
 /// Deletions before this time are forgotten by the clocks of all replicas. What is made without them is safe everywhere.
-template <class Key, replicated_value Value, class Mistakes>
-causality::hybrid_timestamp basic_replica<Key, Value, Mistakes>::surely_forgotten_before(
-    steady_time now) {
+template <class Key, replicated_value Value>
+causality::hybrid_timestamp basic_replica<Key, Value>::surely_forgotten_before(steady_time now) {
     const std::uint64_t limit = forgotten_before(now).word();
     constexpr auto tolerance = static_cast<std::uint64_t>(detail::clock_tolerance.count());
     return causality::hybrid_timestamp::from_word(limit - std::min(limit, tolerance << 16));

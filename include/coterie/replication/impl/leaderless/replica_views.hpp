@@ -18,8 +18,8 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::set_ring(const ring_view& view) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::set_ring(const ring_view& view) {
     if (view.number() < view_.number() || view == view_) return;
     // A node that has missed a whole change may be complete for its old ring only because it had no peers in it.
     const bool is_next = view_.next() != nullptr && view.now() == *view_.next();
@@ -42,8 +42,8 @@ void basic_replica<Key, Value, Mistakes>::set_ring(const ring_view& view) {
     if (view_.next() == nullptr) cleanup_passes_ = counts_.passes + 2;
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::adopt_view() {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::adopt_view() {
     ranges_.set_view(view_);
     clock_->set_view(identity_.name, view_);
     if (!compares()) ranges_.trust_store();
@@ -51,8 +51,8 @@ void basic_replica<Key, Value, Mistakes>::adopt_view() {
     marks_ = detail::view_marks(identity_.secret, identity_.name, view_);
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::on_mark(std::uint64_t mark) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::on_mark(std::uint64_t mark) {
     marked_ = mark;
     has_run_before_ = mark != 0;
     // A backup may be restored into a new cluster, which numbers its views anew.
@@ -60,8 +60,8 @@ void basic_replica<Key, Value, Mistakes>::on_mark(std::uint64_t mark) {
 }
 
 /// Decides once whether the store is complete. Returns: false as long as the index or the right view is missing.
-template <class Key, replicated_value Value, class Mistakes>
-bool basic_replica<Key, Value, Mistakes>::judge_mark(steady_time now, output& out) {
+template <class Key, replicated_value Value>
+bool basic_replica<Key, Value>::judge_mark(steady_time now, output& out) {
     if (!compares() || !is_indexed_ || is_paused()) return false;
     if (std::exchange(is_mark_judged_, true)) return true;
     next_comparison_ = now;
@@ -81,8 +81,8 @@ bool basic_replica<Key, Value, Mistakes>::judge_mark(steady_time now, output& ou
 }
 
 /// Records the current view in the store. Operations end in order, so this precedes all that the view removes from it.
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::update_mark(bool is_complete, output& out) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::update_mark(bool is_complete, output& out) {
     // No view is older than the first, and a store without a mark may still be started with `is_new_cluster`.
     if (marked_ == 0 && !is_complete && view_.number() <= 1) return;
     const std::uint64_t mark = marks_.make(is_complete);
@@ -94,8 +94,8 @@ void basic_replica<Key, Value, Mistakes>::update_mark(bool is_complete, output& 
 }
 
 /// When all ranges are complete, the store remembers it, and the application hears of it while the ring changes.
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::tell_ready(output& out) {
+template <class Key, replicated_value Value>
+void basic_replica<Key, Value>::tell_ready(output& out) {
     const bool is_ready = ranges_.is_ready() && !blocked_.has_missing();
     const bool is_changing = view_.next() != nullptr;
     if (is_ready) readiness_.set_stuck(false);
