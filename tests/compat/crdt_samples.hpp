@@ -29,6 +29,7 @@
 #include "compat/library_values.hpp"
 #include "compat/sample.hpp"
 #include "core/bytes.hpp"
+#include "crdt/old_envelope.hpp"
 
 namespace coterie::test::library {
 
@@ -102,7 +103,7 @@ inline std::vector<sample> crdt_samples() {
     fields.now_begins_with = "43524454 04 08 71 75026e6466 71 69 6a 6d 6c";
     return {
         in_envelope("envelope/2", "02 0f 800002 01 0201 00  01 09 01  0201 0a 00",
-                    after_increment({}), crdt::seal_without_signature<byte_counter_map>),
+                    after_increment({}), test::seal_without_signature<byte_counter_map>),
         encoded("counter_map/carried_over",
                 "800002 02 0102 0102 00  01 09 02  0201 00 01 02 0102 0301  0202 0a 01 01 02 01",
                 after_increment(old)),

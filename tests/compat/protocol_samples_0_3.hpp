@@ -56,8 +56,7 @@ inline std::vector<sample> clock_samples() {
                         .ring = 2,
                         .what = replication::fetch_request{.tokens = {0}}};
     message response = probe;
-    response.what = replication::fetch_answer<std::string, text_value>{
-        .clock = replication::clock_answer{.wall = 300, .agreed = 5}};
+    response.what = replication::clock_answer{.wall = 300, .agreed = 5};
     return {
         in_version(1, "probe", "818080808080808040 02 03 01", probe),
         in_version(3, "response", "818080808080808040 02 0b ac02 01 05", response),

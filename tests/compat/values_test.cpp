@@ -27,6 +27,7 @@
 #include "compat/stored_values.hpp"
 #include "compat/value_text.hpp"
 #include "core/bytes.hpp"
+#include "crdt/old_envelope.hpp"
 #include "support/catch.hpp"
 #include "support/data.hpp"
 
@@ -48,7 +49,7 @@ std::expected<reopened, decode_error> reopen_as(const value_row& row, const deco
             const auto x = crdt::open<T>(row.bytes, limits);
             if (!x) return std::unexpected(x.error());
             return reopened{value_text::whole(*x), crdt::seal(*x),
-                            crdt::seal_without_signature(*x)};
+                            test::seal_without_signature(*x)};
         }
     }
     const auto x = decode<T>(row.bytes, limits);

@@ -27,6 +27,7 @@
 
 #include "core/bytes.hpp"
 #include "core/child.hpp"
+#include "crdt/old_envelope.hpp"
 #include "support/awkward_types.hpp"
 #include "support/catch.hpp"
 #include "support/seed.hpp"
@@ -188,7 +189,7 @@ TEST_CASE("seal pads a value that takes more memory than its bytes justify") {
     // The decoder counts more than 256 MiB, since it reserves room by doubling.
     const auto value = register_of(wide(2800));
     using stored = std::remove_const_t<decltype(value)>;
-    REQUIRE(crdt::open<stored>(crdt::seal_without_signature(value)).error().code ==
+    REQUIRE(crdt::open<stored>(test::seal_without_signature(value)).error().code ==
             decode_errc::memory_exceeded);
     const auto opened = crdt::open<stored>(crdt::seal(value));
     REQUIRE(opened.has_value());

@@ -19,6 +19,7 @@
 #include <coterie/crdt/lww_register.hpp>
 #include <coterie/crdt/or_set.hpp>
 
+#include "crdt/old_envelope.hpp"
 #include "support/catch.hpp"
 #include "support/seed.hpp"
 
@@ -191,6 +192,6 @@ TEST_CASE("without limits, memory is bounded by the size of the input") {
     using wide = std::vector<std::optional<std::array<std::uint64_t, 1 << 13>>>;
     crdt::lww_register<std::vector<std::optional<std::uint8_t>>, int> x;
     (void)x.assign({1, 0}, 1, std::vector<std::optional<std::uint8_t>>(1 << 13));
-    CHECK(crdt::open<crdt::lww_register<wide, int>>(crdt::seal_without_signature(x)).error().code ==
+    CHECK(crdt::open<crdt::lww_register<wide, int>>(test::seal_without_signature(x)).error().code ==
           decode_errc::memory_exceeded);
 }

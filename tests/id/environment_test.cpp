@@ -44,7 +44,7 @@ std::vector<std::string> two_of_each_kind(const test_environment& env) {
     for (int i = 0; i < 2; ++i) {
         texts.push_back(id::ulid_generator(env).next().value().to_string());
         texts.push_back(id::uuid_v7_generator(env).next().value().to_string());
-        texts.push_back(id::generate_uuid_v4_from(env).value().to_string());
+        texts.push_back(id::generate_uuid_v4(env).value().to_string());
         texts.push_back(id::generate_ulid_at(env, env.wall_clock().now()).value().to_string());
         texts.push_back(id::generate_uuid_v7_at(env, env.wall_clock().now()).value().to_string());
     }

@@ -401,8 +401,7 @@ TEST_CASE("beside earlier releases a node writes and purges by its own clock", "
 TEST_CASE("only the response to a clock probe is sent in version 3", "[wrong_clocks]") {
     using message = replication::store_message<std::string, test::text>;
     using codec_type = versioned_codec<message>;
-    const replication::fetch_answer<std::string, test::text> time{
-        .clock = replication::clock_answer{.wall = 9, .agreed = 4}};
+    const replication::clock_answer time{.wall = 9, .agreed = 4};
     const message response{.request = 5, .ring = 1, .what = time};
     CHECK(codec_type::version_of(response) == 3);
     std::vector<int> bytes;

@@ -75,10 +75,6 @@ struct etcd_news {
 [[nodiscard]] std::optional<std::string> etcd_token_of(std::string_view text);
 /// Returns whether etcd has refused a request because it needs a new token.
 [[nodiscard]] bool etcd_wants_login(std::string_view text);
-/// Returns whether etcd says that it has no users.
-[[nodiscard]] inline bool etcd_has_no_users(std::string_view text) {
-    return detail::etcd_error_in(detail::parse_json(text)).cause == detail::etcd_cause::no_users;
-}
 
 // --- details: requests -----------------------------------------------------------------------------
 

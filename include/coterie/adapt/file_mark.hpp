@@ -63,20 +63,15 @@ enum class mark_format : std::uint8_t {
 /// and its directory, which takes milliseconds on most disks. Thread safety: none.
 class file_mark {
 public:
-    /// Names a file that exists. Does not open it yet. A plain file gets its checksum at the next `store`.
-    explicit file_mark(std::string path) : path_(std::move(path)) {}
-    /// The same. The file gets this format at the next `store`.
-    file_mark(std::string path, mark_format format) : path_(std::move(path)), format_(format) {}
+    /// Names a file that exists. Does not open it yet. The file gets this format at the next `store`.
+    explicit file_mark(std::string path, mark_format format = mark_format::checksummed)
+        : path_(std::move(path)), format_(format) {}
 
     /// Creates the file of a new worker id, and returns when it is on disk. `load` then returns the minimum.
     ///
     /// Errors: exists if there is something of that name; store_failed if it cannot be written or synced.
-    [[nodiscard]] static expected<file_mark, mark_errc> create(std::string path) {
-        return create(std::move(path), mark_format::checksummed);
-    }
-    /// Creates the file in this format, which the result keeps.
-    [[nodiscard]] static expected<file_mark, mark_errc> create(std::string path,
-                                                               mark_format format);
+    [[nodiscard]] static expected<file_mark, mark_errc> create(
+        std::string path, mark_format format = mark_format::checksummed);
 
     /// Returns the stored mark, or the minimum if nothing was stored since `create`.
     [[nodiscard]] expected<sys_milliseconds, mark_errc> load() const;
@@ -98,7 +93,7 @@ private:
     [[nodiscard]] expected<void, mark_errc> replace(sys_milliseconds t, bool keeps_later) const;
 
     std::string path_;
-    mark_format format_ = mark_format::checksummed;
+    mark_format format_;
 };
 
 // --- details ---------------------------------------------------------------------------------------

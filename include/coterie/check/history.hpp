@@ -72,8 +72,6 @@ struct operation {
 template <class Input, class Output>
 class history {
 public:
-    using input_type = Input;
-    using output_type = Output;
     using value_type = operation<Input, Output>;
     using const_iterator = std::vector<value_type>::const_iterator;
 

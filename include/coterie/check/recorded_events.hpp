@@ -105,12 +105,7 @@ struct recorded_events {
 /// may hold an outcome, and an order that stays open. Complexity: n log n, for a text of n bytes. Memory: in proportion to
 /// the text.
 [[nodiscard]] inline expected<recorded_events, recorded_error> parse_events(
-    std::string_view text, const std::vector<std::string>& ignored_fields);
-
-/// Reads the events of a text, and ignores no field by its name.
-[[nodiscard]] inline expected<recorded_events, recorded_error> parse_events(std::string_view text) {
-    return parse_events(text, {});
-}
+    std::string_view text, const std::vector<std::string>& ignored_fields = {});
 
 // --- details ---------------------------------------------------------------------------------------
 

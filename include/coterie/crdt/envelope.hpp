@@ -77,13 +77,6 @@ template <sealable L>
 [[nodiscard]] expected<std::vector<std::byte>, decode_error> try_seal(const L& value,
                                                                       const decode_limits& limits);
 
-/// Returns the bytes of a value in the envelope of version 1 or 2, for a reader that is not yet upgraded.
-///
-/// `open` cannot check the types of elements in such bytes, and they are neither padded nor test-decoded.
-/// Complexity: linear.
-template <sealable L>
-[[nodiscard]] std::vector<std::byte> seal_without_signature(const L& value);
-
 /// Returns the value that `bytes` hold.
 ///
 /// The input may have any size. The value may take 256 MiB of memory, or 128 times the size of the input if that is
@@ -281,12 +274,6 @@ expected<std::vector<std::byte>, decode_error> try_seal(const L& value,
     const auto read_back = crdt::open<L>(bytes, limits);
     if (!read_back.has_value()) return unexpected(read_back.error());
     return bytes;
-}
-
-template <sealable L>
-std::vector<std::byte> seal_without_signature(const L& value) {
-    const std::array type{static_cast<std::byte>(L::type_on_wire)};
-    return detail::seal_as(detail::version_without_signature<L>, type, value);
 }
 
 template <sealable L>

@@ -43,7 +43,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::id {
 
 /// Makes a version 4 UUID of the entropy of a test_environment.
 template <coterie::detail::environment Environment>
-[[nodiscard]] expected<uuid, id_error> generate_uuid_v4_from(const Environment& env);
+[[nodiscard]] expected<uuid, id_error> generate_uuid_v4(const Environment& env);
 
 /// Gives the calling thread's generators new random bits. Call it after a virtual machine was cloned or restored.
 inline void reseed_this_thread() noexcept;
@@ -133,7 +133,7 @@ inline expected<uuid, id_error> generate_uuid_v4() {
 }
 
 template <coterie::detail::environment Environment>
-expected<uuid, id_error> generate_uuid_v4_from(const Environment& env) {
+expected<uuid, id_error> generate_uuid_v4(const Environment& env) {
     return detail::make_uuid_v4(env);
 }
 

@@ -154,7 +154,7 @@ private:
     [[nodiscard]] std::optional<std::size_t> rank_of(const std::string& node) const;
     [[nodiscard]] std::size_t majority() const { return view_.now().nodes().size() / 2 + 1; }
     [[nodiscard]] bool follows(const ring_view& next) const;
-    [[nodiscard]] detail::optional_view wanted_view() const;
+    [[nodiscard]] std::optional<ring_view> wanted_view() const;
     void propose(ring_view next, steady_time now);
     void note_running(const std::string& node, bool is_same_cluster, steady_time now);
     void plan_round(steady_time at);
@@ -199,11 +199,11 @@ private:
     std::set<std::string> silent_contacts_;
     std::map<std::string, last_message> last_messages_;  // of the ring's nodes, during a recovery
 
-    detail::optional_view proposal_;
+    std::optional<ring_view> proposal_;
     std::vector<node_progress> missing_;  // new nodes of the proposal
     steady_time missing_since_;
     bool wants_refresh_ = false;
-    std::optional<coterie::detail::paxos_round<detail::optional_view>> round_;
+    std::optional<coterie::detail::paxos_round<std::optional<ring_view>>> round_;
     std::optional<steady_time> next_round_;
     std::uint64_t highest_round_ = 0;
     unsigned failed_rounds_ = 0;

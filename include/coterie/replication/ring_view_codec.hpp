@@ -9,7 +9,6 @@
 
 #include <algorithm>
 #include <bit>
-#include <concepts>
 #include <cstddef>
 #include <cstdint>
 #include <limits>
@@ -69,41 +68,31 @@ inline expected<placement::hash_ring, decode_error> decode_ring(reader& r) {
     return *std::move(ring);
 }
 
-inline void encode_view(writer& w, const ring_view& view) {
-    w.version(1);
-    w.varint(view.settled());
-    encode_ring(w, view.now());
-    w.boolean(view.next() != nullptr);
-    if (view.next() != nullptr) encode_ring(w, *view.next());
-}
-
-inline expected<ring_view, decode_error> decode_view(reader& r) {
-    if (r.version(1) == 0 && r.ok()) return r.fail(decode_errc::unsupported_version);
-    const std::uint64_t settled = r.varint();
-    auto now = decode_ring(r);
-    if (!now.has_value()) return unexpected(now.error());
-    ring_view view(*std::move(now), settled);
-    if (!r.boolean()) return r.result(std::move(view));
-    auto next = decode_ring(r);
-    if (!next.has_value()) return unexpected(next.error());
-    if (settled == std::numeric_limits<std::uint64_t>::max())
-        return r.fail(decode_errc::invalid_value);
-    view.begin_change(*std::move(next));
-    return view;
-}
-
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail
 
-namespace coterie::inline COTERIE_DETAIL_ABI {
+/// A version, the settled number, the ring, and optionally the next ring.
+template <>
+struct coterie::codec<coterie::replication::ring_view> {
+    static void encode(writer& w, const replication::ring_view& view) {
+        w.version(1);
+        w.varint(view.settled());
+        replication::detail::encode_ring(w, view.now());
+        w.boolean(view.next() != nullptr);
+        if (view.next() != nullptr) replication::detail::encode_ring(w, *view.next());
+    }
 
-/// A version, the settled number, the ring, and optionally the next ring. The specialisation is partial, so that a
-/// program's own one takes precedence.
-template <std::same_as<replication::ring_view> View>
-struct codec<View> {
-    static void encode(writer& w, const View& view) { replication::detail::encode_view(w, view); }
-    static expected<View, decode_error> decode(reader& r) {
-        return replication::detail::decode_view(r);
+    static expected<replication::ring_view, decode_error> decode(reader& r) {
+        if (r.version(1) == 0 && r.ok()) return r.fail(decode_errc::unsupported_version);
+        const std::uint64_t settled = r.varint();
+        auto now = replication::detail::decode_ring(r);
+        if (!now.has_value()) return unexpected(now.error());
+        replication::ring_view view(*std::move(now), settled);
+        if (!r.boolean()) return r.result(std::move(view));
+        auto next = replication::detail::decode_ring(r);
+        if (!next.has_value()) return unexpected(next.error());
+        if (settled == std::numeric_limits<std::uint64_t>::max())
+            return r.fail(decode_errc::invalid_value);
+        view.begin_change(*std::move(next));
+        return view;
     }
 };
-
-}  // namespace coterie::inline COTERIE_DETAIL_ABI

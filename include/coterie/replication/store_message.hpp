@@ -157,9 +157,6 @@ template <class Key, class Value>
 struct fetch_answer {
     std::uint64_t done = 0;
     std::vector<std::pair<Key, Value>> entries{};
-    /// It is set in the response to a clock probe, whose other fields are not sent.
-    // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns
-    std::optional<clock_answer> clock{};
 
     friend bool operator==(const fetch_answer&, const fetch_answer&) = default;
 };
@@ -191,7 +188,7 @@ struct store_message {
     std::uint64_t ring = 0;
     std::variant<read_request<Key>, write_request<Key, Value>, update_request<Key, Value>,
                  fetch_request, range_comparison, state_answer<Value>, fingerprint_answer,
-                 write_answer, refusal_answer, fetch_answer<Key, Value>, message_part>
+                 write_answer, refusal_answer, fetch_answer<Key, Value>, message_part, clock_answer>
         what{};
 
     /// The bit that marks the numbers of requests between replicas.
@@ -209,22 +206,22 @@ struct store_message {
         if ((request & clock_probe_bit) == 0) return false;
         const auto* const fetch = std::get_if<fetch_request>(&what);
         if (fetch != nullptr) return fetch->tokens.size() == 1 && fetch->tokens.front() == 0;
-        return std::holds_alternative<fetch_answer<Key, Value>>(what) ||
+        return std::holds_alternative<clock_answer>(what) ||
+               std::holds_alternative<fetch_answer<Key, Value>>(what) ||
                std::holds_alternative<refusal_answer>(what);
     }
 
     /// Returns the time in the response to a clock probe, or null.
     [[nodiscard]] const clock_answer* told_time() const noexcept {
-        const auto* const response = std::get_if<fetch_answer<Key, Value>>(&what);
-        return response != nullptr && response->clock.has_value() ? &*response->clock : nullptr;
+        return std::get_if<clock_answer>(&what);
     }
 
     /// Appends what it is, for traces.
     void append_to(std::string& out) const {
         constexpr const char* names[] = {"read",    "write",   "update",      "fetch",
                                          "compare", "state",   "fingerprint", "done",
-                                         "refused", "fetched", "part"};
-        out += told_time() != nullptr ? "clock" : names[what.index()];
+                                         "refused", "fetched", "part",        "clock"};
+        out += names[what.index()];
     }
 
     friend bool operator==(const store_message&, const store_message&) = default;
@@ -241,12 +238,6 @@ struct coterie::codec<coterie::replication::store_message<Key, Value>> {
         using namespace replication;
         w.varint(m.request);
         w.varint(m.ring);
-        if (const clock_answer* const time = m.told_time()) {
-            w.fixed(clock_kind);
-            w.varint(time->wall);
-            encode_to(w, time->agreed);
-            return;
-        }
         w.fixed(static_cast<std::uint8_t>(m.what.index()));
         if (const auto* r = std::get_if<read_request<Key>>(&m.what)) {
             encode_to(w, r->key);
@@ -285,6 +276,9 @@ struct coterie::codec<coterie::replication::store_message<Key, Value>> {
             w.varint(p->size);
             w.varint(p->offset);
             w.bytes(p->bytes);
+        } else if (const clock_answer* const time = m.told_time()) {
+            w.varint(time->wall);
+            encode_to(w, time->agreed);
         }
     }
 
@@ -341,18 +335,13 @@ struct coterie::codec<coterie::replication::store_message<Key, Value>> {
                 if (r.count_memory(bytes.size(), 1)) p.bytes.assign(bytes.begin(), bytes.end());
                 break;
             }
-            case clock_kind:
-                m.what = fetch_answer<Key, Value>{
-                    .clock = clock_answer{r.varint(), r.value<std::optional<std::uint64_t>>()}};
+            case 11:
+                m.what = clock_answer{r.varint(), r.value<std::optional<std::uint64_t>>()};
                 break;
             default: r.fail(decode_errc::invalid_value);
         }
         return r.result(std::move(m));
     }
-
-private:
-    // This kind has no alternative in `what`, because released programs may visit all of those.
-    static constexpr std::uint8_t clock_kind = 11;
 };
 
 /// Version 2 adds `message_part`, and version 3 `clock_answer`. Every other message is sent in version 1, which all

@@ -20,36 +20,8 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
-/// An optional view with a codec of its own, because a program may have specialised `codec<ring_view>`.
-struct optional_view : std::optional<ring_view> {
-    using std::optional<ring_view>::optional;
-    optional_view() = default;
-
-    friend bool operator==(const optional_view& a, const optional_view& b) {
-        return a.has_value() && b.has_value() ? *a == *b : a.has_value() == b.has_value();
-    }
-};
-
-}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail
-
-template <>
-struct coterie::codec<coterie::replication::detail::optional_view> {
-    using optional_view = replication::detail::optional_view;
-
-    static void encode(writer& w, const optional_view& view) {
-        w.boolean(view.has_value());
-        if (view.has_value()) replication::detail::encode_view(w, *view);
-    }
-    static expected<optional_view, decode_error> decode(reader& r) {
-        if (!r.boolean()) return r.result(optional_view());
-        return replication::detail::decode_view(r);
-    }
-};
-
-namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
-
 /// What an acceptor has promised and accepted for the next view.
-using ring_vote = coterie::detail::paxos_vote<optional_view>;
+using ring_vote = coterie::detail::paxos_vote<std::optional<ring_view>>;
 
 enum class ring_message_kind : std::uint8_t {
     status,     // the sender's number, and its progress in a change
@@ -87,7 +59,7 @@ struct ring_message {
 /// All that a node stores. Each record replaces the one before it.
 struct ring_record {
     std::uint64_t cluster = 0;
-    optional_view view{};  // It is optional only because a view has no default.
+    std::optional<ring_view> view{};  // It is optional only because a view has no default.
     bool is_recovering = false;
     ring_vote vote{};
 
@@ -108,7 +80,7 @@ struct ring_record {
         is_plain = is_plain && n == placement::node{.name = n.name};
     }
     if (!is_plain)
-        for (const std::byte b : encode(optional_view(first))) text += static_cast<char>(b);
+        for (const std::byte b : encode(std::optional(first))) text += static_cast<char>(b);
     return hash_of(hash_key(), text);
 }
 

@@ -30,8 +30,7 @@ template <class Key, replicated_value Value>
 void basic_replica<Key, Value>::on_clock_message(const address& from, const message& m,
                                                  steady_time now, output& out) {
     if (std::holds_alternative<fetch_request>(m.what))
-        return answer(from, m.request, fetch_answer<Key, Value>{.clock = clock_->respond(now)},
-                      out);
+        return answer(from, m.request, clock_->respond(now), out);
     const bool awaited_time = clock_->awaits_time();
     clock_->take(from, m.request, m.told_time(), now);
     // The store was judged by this node's own clock so far.

@@ -120,7 +120,7 @@ inline void ring_manager::plan_round(steady_time at) {
     if (!next_round_.has_value()) next_round_ = at;
 }
 
-inline detail::optional_view ring_manager::wanted_view() const {
+inline std::optional<ring_view> ring_manager::wanted_view() const {
     if (proposal_.has_value() && missing_.empty()) return proposal_;
     const bool is_current = durable_view_.number() == view_.number();
     if (!is_current || view_.next() == nullptr || count_not_ready() > 0) return vote_.value;
@@ -132,7 +132,7 @@ inline detail::optional_view ring_manager::wanted_view() const {
 inline void ring_manager::begin_round(steady_time now, output& out) {
     round_.reset();
     next_round_.reset();
-    detail::optional_view wanted = wanted_view();
+    std::optional<ring_view> wanted = wanted_view();
     if (!wanted.has_value() && !wants_refresh_) return;
     ++counts_.rounds;
     highest_round_ = std::max(highest_round_, vote_.promised.round) + 1;
