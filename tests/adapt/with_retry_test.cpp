@@ -235,15 +235,3 @@ TEST_CASE("retry_on writes the report before it rethrows") {
     CHECK(report.reason == stop_reason::attempts_exhausted);
     CHECK_FALSE(report.may_be_done);
 }
-
-#pragma GCC diagnostic push
-#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
-TEST_CASE("retry_on retries exceptions alone, and returns a failed expected at once") {
-    const auto fail = [](retry::attempt a) -> expected<int, unsigned> {
-        if (a.number == 1) throw std::runtime_error("503");
-        return coterie::unexpected(a.number);
-    };
-    CHECK(adapt::retry_on<std::runtime_error>(test_environment(1), retry::retry_policy<>(), fail)
-              .error() == 2);
-}
-#pragma GCC diagnostic pop

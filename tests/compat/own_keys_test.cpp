@@ -2,51 +2,54 @@
 
 // A key of the user's own type that has only a std::hash, which differs between platforms.
 
-#define COTERIE_NO_DEPRECATION_WARNINGS
-
-#include <cstddef>
-#include <expected>
-#include <functional>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <utility>
 #include <variant>
 #include <vector>
 
-#include <coterie/core/error.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/placement/hash_ring.hpp>
-#include <coterie/replication/last_writer_wins.hpp>
 #include <coterie/replication/replicated_map.hpp>
 #include <coterie/replication/store_event.hpp>
 #include <coterie/replication/store_operation.hpp>
 
+#include "compat/library_cluster.hpp"
+#include "compat/library_files.hpp"
+#include "compat/own_keys.hpp"
 #include "support/catch.hpp"
+#include "support/data.hpp"
+#include "support/skip.hpp"
 
 using namespace coterie;
+using namespace coterie::test::library;
 
 namespace {
 
-struct user {
-    std::string name;
-    auto operator<=>(const user&) const = default;
-};
+#if defined(__GLIBCXX__) && defined(__x86_64__) && defined(__LP64__)
+constexpr bool has_std_hash_of_releases = true;
+#else
+constexpr bool has_std_hash_of_releases = false;
+#endif
+
+/// Returns how many users of the map that 0.5.0 stored are read with their ages.
+int users_found_by(std::uint64_t (*token_of)(const user&)) {
+    const folder_copy copy(test::project_data_dir() / "releases/4f2b2063/own_keys");
+    user_node node(copy.path(), 2);
+    auto& map = node.add_map(token_of);
+    int found = 0;
+    for (int age = 1; age <= stored_users; ++age) {
+        map.read(user_of_age(age), [&found, age](const auto& read) {
+            found += read.value().value_or(0) == age ? 1 : 0;
+        });
+    }
+    folder_host::run({&node});
+    return found;
+}
 
 }  // namespace
-
-template <>
-struct std::hash<user> {
-    std::size_t operator()(const user& u) const { return std::hash<std::string>()(u.name); }
-};
-
-template <>
-struct coterie::codec<user> {
-    static void encode(writer& w, const user& u) { encode_to(w, u.name); }
-    static std::expected<user, decode_error> decode(reader& r) {
-        return r.result(user{r.value<std::string>()});
-    }
-};
 
 TEST_CASE("std::hash is found at any depth of a key") {
     STATIC_REQUIRE_FALSE(coterie::detail::has_portable_hash<user>);
@@ -57,20 +60,22 @@ TEST_CASE("std::hash is found at any depth of a key") {
 }
 
 TEST_CASE("with a token_of of its own, such a key works on every platform, with one fingerprint") {
-    using value = replication::last_writer_wins<int>;
     const replication::store_identity<user> identity{
         .name = "a", .token_of = [](const user& u) { return hash_of(hash_key{}, u.name); }};
     const auto ring = placement::hash_ring::make({{.name = "a"}}, {.copies = 1}).value();
-    const replication::replicated_map<user, value> map(identity, ring);
+    const replication::replicated_map<user, user_age> map(identity, ring);
 
-    value one;
+    user_age one;
     (void)one.apply(1, {});
     CHECK(replication::fingerprint_of({}, user{"ann"}, one) ==
           hash_of({}, encode(std::string("ann")), one.fingerprint({})));
 }
 
-#if defined(__GLIBCXX__) && defined(__x86_64__) && defined(__linux__)
-TEST_CASE("on the platform of ec43dc4, such a key keeps its token") {
-    CHECK(replication::store_identity<user>{}.token_of({"ann"}) == 0xD38DC54C08965509);
+TEST_CASE("the token_of that the compile error gives finds the keys that std::hash has placed") {
+    if (!has_std_hash_of_releases)
+        return test::skip("the releases placed such keys only with libstdc++ on x86-64");
+    const auto advised = [](const user& k) { return hash_of(hash_key{}, k); };
+    CHECK(advised({"ann"}) == 0xD38DC54C08965509);  // the default token in ec43dc4
+    CHECK(users_found_by(advised) == stored_users);
+    CHECK(users_found_by([](const user& k) { return hash_of(hash_key{}, encode(k)); }) == 0);
 }
-#endif

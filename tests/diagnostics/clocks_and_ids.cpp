@@ -2,52 +2,56 @@
 
 // What the compiler says about traps around clocks and ids. tools/diagnostics.py reads the comments.
 
-#include <coterie/causality/bounded_clock.hpp>
-#include <coterie/causality/hybrid_logical_clock.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/entropy.hpp>
-#include <coterie/core/filtered_clock.hpp>
-#include <coterie/core/high_water_mark.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/core/sleeper.hpp>
 #include <coterie/core/test_environment.hpp>
 #include <coterie/id/ulid_generator.hpp>
-#include <coterie/id/uuid_v7_generator.hpp>
 #include <coterie/retry/attempt.hpp>
 
 #if COTERIE_MUST_FAIL
+#include <coterie/causality/bounded_clock.hpp>
+#include <coterie/causality/hybrid_logical_clock.hpp>
+#include <coterie/core/filtered_clock.hpp>
+#include <coterie/core/high_water_mark.hpp>
 #include <coterie/id/layouts.hpp>
 #include <coterie/id/snowflake_generator.hpp>
+#include <coterie/id/uuid_v7_generator.hpp>
 #endif
 
 using namespace coterie;
 
 // clang-format off
-void copies(manual_clock& clock, manual_steady_clock& steady, seeded_entropy& entropy, memory_mark& mark,
-            causality::manual_clock_error& error) {
-    const id::ulid_generator ulids({}, clock);  // warning: Use coterie::test_environment, or a reference
-    const id::uuid_v7_generator<manual_clock> uuids({}, clock);  // warning: ignores advance()
-    const causality::hybrid_logical_clock plain({}, clock);  // warning: ignores advance()
-    const causality::atomic_hybrid_logical_clock shared({}, clock);  // warning: ignores advance()
-    const filtered_clock filtered({}, system_clock(), steady);  // warning: ignores advance()
-    const id::ulid_generator repeating({}, system_clock(), entropy);  // warning: repeats its bytes
-    const causality::hybrid_logical_clock forgetful({}, system_clock(), mark);  // warning: memory_mark&
-    const causality::bounded_clock bounded({}, system_clock(), error);  // warning: manual_clock_error&
-
+void lent(manual_clock& clock, seeded_entropy& entropy) {
     const id::ulid_generator<manual_clock&, seeded_entropy&> sharing({}, clock, entropy);
     const id::ulid_generator owning({}, manual_clock(), seeded_entropy(1));
+    manual_clock intended_copy;
+    intended_copy = clock;
 }
 
-void sleepers(manual_steady_clock& clock, test_environment& env, blocking_sleeper& real, rng& random) {
-    const retry::retry_environment endless{clock, real, random};  // warning: no deadline comes
-    const retry::retry_environment mixed{env, real, env};  // warning: no deadline comes
-
+void sleepers(manual_steady_clock& clock, test_environment& env, rng& random) {
     manual_sleeper moving(clock);
     [[maybe_unused]] const retry::retry_environment fitting{clock, moving, random};
     [[maybe_unused]] const retry::retry_environment whole{env, env, env};
 }
 
 #if COTERIE_MUST_FAIL
+// A compiler reports the copy of each type once.
+void copies(manual_clock& clock, manual_steady_clock& steady, seeded_entropy& entropy, memory_mark& mark,
+            causality::manual_clock_error& error) {
+    const id::uuid_v7_generator<manual_clock> uuids({}, clock);  // error: Use coterie::test_environment, or a reference
+    const filtered_clock filtered({}, system_clock(), steady);  // error: does not follow its original
+    const id::ulid_generator repeating({}, system_clock(), entropy);  // error: does not follow its original
+    const causality::hybrid_logical_clock forgetful({}, system_clock(), mark);  // error: does not follow its original
+    const causality::bounded_clock bounded({}, system_clock(), error);  // error: does not follow its original
+}
+
+void real_sleepers(manual_steady_clock& clock, test_environment& env, blocking_sleeper& real, rng& random) {
+    const retry::retry_environment endless{clock, real, random};  // error: no deadline comes
+    const retry::retry_environment mixed{env, real, env};  // error: no deadline comes
+}
+
 struct orders : id::layouts::twitter {
     static inline sys_milliseconds epoch;  // error: id::configured_epoch
 };

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSL-1.0
 
-// The values that an or_map returns are copies. A change of a temporary one gets a warning, and a read gets none.
+// The values that an or_map returns are copies. A change of a temporary one does not compile, and a read does.
 
 #include <optional>
 #include <utility>
@@ -66,30 +66,32 @@ void use_the_arrow_of_a_temporary() {
     (void)*map<min_register<int>>.find(7)->value();
     (void)*map<positions>.find(7)->find({1, 2});
     (void)*map<g_set<point>>.find(7)->begin();
-    map<g_counter<int>>.find(7)->increment(me).value();  // warning: or_map::update
-    map<pn_counter<int>>.find(7)->increment(me, 5).value();  // warning: or_map::update
-    map<pn_counter<int>>.find(7)->decrement(me).value();  // warning: or_map::update
-    map<bounded_counter<int>>.find(7)->transfer(me, 2, 1).value();  // warning: or_map::update
-    map<ew_flag<int>>.find(7)->enable(me).value();  // warning: or_map::update
-    (void)map<ew_flag<int>>.find(7)->disable(me);  // warning: or_map::update
-    map<mv_register<point, int>>.find(7)->assign(me, {1, 2}).value();  // warning: or_map::update
-    (void)map<mv_register<point, int>>.find(7)->clear(me);  // warning: or_map::update
-    map<or_set<point, int>>.find(7)->add(me, {1, 2}).value();  // warning: or_map::update
-    (void)map<or_set<point, int>>.find(7)->remove(me, {1, 2});  // warning: or_map::update
-    (void)map<or_set<point, int>>.find(7)->remove_observed({});  // warning: or_map::update
-    (void)map<rw_set<point, int>>.find(7)->forget_removes({});  // warning: or_map::update
-    map<counters>.find(7)->update(me, 1, [](auto&) {}).value();  // warning: or_map::update
-    (void)map<counters>.find(7)->remove(me, 1);  // warning: or_map::update
-    map<counters>.find(7)->increment(me, 1).value();  // warning: or_map::update
-    map<counters>.find(7)->decrement(me, 1, 2).value();  // warning: or_map::update
-    map<g_set<point>>.find(7)->add({1, 2});  // warning: or_map::update
-    map<two_phase_set<point>>.find(7)->remove({1, 2});  // warning: or_map::update
-    map<position>.find(7)->assign(me, 1, {1, 2});  // warning: or_map::update
-    map<max_register<int>>.find(7)->assign(1);  // warning: or_map::update
-    map<positions>.find(7)->assign(me, 1, {1, 2}, {3, 4});  // warning: or_map::update
-    map<positions>.find(7)->remove(me, 1, {1, 2});  // warning: or_map::update
-    map<pn_counter<int>>.find(7)->merge({});  // warning: or_map::update
-    map<counters>.find(7)->find(1)->increment(me).value();  // warning: or_map::update
+#if COTERIE_MUST_FAIL
+    map<g_counter<int>>.find(7)->increment(me).value();  // error: so_call_or_map_update
+    map<pn_counter<int>>.find(7)->increment(me, 5).value();  // error: so_call_or_map_update
+    map<pn_counter<int>>.find(7)->decrement(me).value();  // error: so_call_or_map_update
+    map<bounded_counter<int>>.find(7)->transfer(me, 2, 1).value();  // error: so_call_or_map_update
+    map<ew_flag<int>>.find(7)->enable(me).value();  // error: so_call_or_map_update
+    (void)map<ew_flag<int>>.find(7)->disable(me);  // error: so_call_or_map_update
+    map<mv_register<point, int>>.find(7)->assign(me, {1, 2}).value();  // error: so_call_or_map_update
+    (void)map<mv_register<point, int>>.find(7)->clear(me);  // error: so_call_or_map_update
+    map<or_set<point, int>>.find(7)->add(me, {1, 2}).value();  // error: so_call_or_map_update
+    (void)map<or_set<point, int>>.find(7)->remove(me, {1, 2});  // error: so_call_or_map_update
+    (void)map<or_set<point, int>>.find(7)->remove_observed({});  // error: so_call_or_map_update
+    (void)map<rw_set<point, int>>.find(7)->forget_removes({});  // error: so_call_or_map_update
+    map<counters>.find(7)->update(me, 1, [](auto&) {}).value();  // error: so_call_or_map_update
+    (void)map<counters>.find(7)->remove(me, 1);  // error: so_call_or_map_update
+    map<counters>.find(7)->increment(me, 1).value();  // error: so_call_or_map_update
+    map<counters>.find(7)->decrement(me, 1, 2).value();  // error: so_call_or_map_update
+    map<g_set<point>>.find(7)->add({1, 2});  // error: so_call_or_map_update
+    map<two_phase_set<point>>.find(7)->remove({1, 2});  // error: so_call_or_map_update
+    map<position>.find(7)->assign(me, 1, {1, 2});  // error: so_call_or_map_update
+    map<max_register<int>>.find(7)->assign(1);  // error: so_call_or_map_update
+    map<positions>.find(7)->assign(me, 1, {1, 2}, {3, 4});  // error: so_call_or_map_update
+    map<positions>.find(7)->remove(me, 1, {1, 2});  // error: so_call_or_map_update
+    map<pn_counter<int>>.find(7)->merge({});  // error: so_call_or_map_update
+    map<counters>.find(7)->find(1)->increment(me).value();  // error: so_call_or_map_update
+#endif
 
     auto named = map<pn_counter<int>>.find(7);
     named->increment(me).value();

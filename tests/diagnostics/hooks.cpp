@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSL-1.0
 
-// A host ignores an optional function with a wrong signature. The warning names the right one.
+// A host refuses an optional function with a wrong signature. The error names the right one.
 
 #include <cstdint>
 #include <optional>
@@ -65,26 +65,26 @@ struct inherited : stop_without_const {};
     std::ignore = node.add("p", plain());
     std::ignore = node.add("p", right());
 #if COTERIE_MUST_FAIL
-    std::ignore = node.add("p", run_on_by_reference());  // warning: void run_on(const host_traits& host)
-    std::ignore = node.add("p", restore_without_token());  // warning: try_restore(persist_token covers, const snapshot& saved)
-    std::ignore = node.add("p", explain_without_reader());  // warning: explain_undecodable(reader& record)
-    std::ignore = node.add("p", problem_with_time());  // warning: std::string storage_problem()
-    std::ignore = node.add("p", met_without_time());  // warning: met(const std::string& peer, steady_time now, output& out)
-    std::ignore = node.add("p", stream_without_state());  // warning: stream_changed(const std::string& peer, stream_state state,
-    std::ignore = node.add("p", version_with_sender());  // warning: note_sender_version(std::uint8_t newest)
-    std::ignore = node.add("p", members_as_set());  // warning: std::vector<std::string>> take_changed_members()
-    std::ignore = node.add("p", ready_like_tick());  // warning: why_not_ready(steady_time since, steady_time now, output& out)
-    std::ignore = node.add("p", generic_ready_like_tick());  // warning: why_not_ready(steady_time since,
-    std::ignore = node.add("p", quorum_without_const());  // warning: bool has_proved_quorum() const
-    std::ignore = node.add("p", waits_as_names());  // warning: std::vector<peer_wait> waits(steady_time now) const
-    std::ignore = node.add("p", give_up_with_output());  // warning: void give_up_on(const std::string& peer)
-    std::ignore = node.add("p", stop_without_progress());  // warning: continue_stop(const stop_progress& stop,
-    std::ignore = node.add("p", stop_without_const());  // warning: bool may_stop_host() const
-    std::ignore = node.add("p", member_without_const());  // warning: bool is_still_member() const
-    std::ignore = node.add("p", intact_with_time());  // warning: bool is_intact() const
-    std::ignore = node.add("p", hash_as_text());  // warning: std::optional<replica_state_hash> hash_replica()
-    std::ignore = node.add(name, option_as_flag());  // warning: std::string outdated_option() const
-    std::ignore = node.add(view, inherited());  // warning: bool may_stop_host() const
+    std::ignore = node.add("p", run_on_by_reference());  // error: void run_on(const host_traits& host)
+    std::ignore = node.add("p", restore_without_token());  // error: try_restore(persist_token covers, const snapshot& saved)
+    std::ignore = node.add("p", explain_without_reader());  // error: explain_undecodable(reader& record)
+    std::ignore = node.add("p", problem_with_time());  // error: std::string storage_problem()
+    std::ignore = node.add("p", met_without_time());  // error: met(const std::string& peer, steady_time now, output& out)
+    std::ignore = node.add("p", stream_without_state());  // error: stream_changed(const std::string& peer, stream_state state,
+    std::ignore = node.add("p", version_with_sender());  // error: note_sender_version(std::uint8_t newest)
+    std::ignore = node.add("p", members_as_set());  // error: std::vector<std::string>> take_changed_members()
+    std::ignore = node.add("p", ready_like_tick());  // error: why_not_ready(steady_time since, steady_time now, output& out)
+    std::ignore = node.add("p", generic_ready_like_tick());  // error: why_not_ready(steady_time since,
+    std::ignore = node.add("p", quorum_without_const());  // error: bool has_proved_quorum() const
+    std::ignore = node.add("p", waits_as_names());  // error: std::vector<peer_wait> waits(steady_time now) const
+    std::ignore = node.add("p", give_up_with_output());  // error: void give_up_on(const std::string& peer)
+    std::ignore = node.add("p", stop_without_progress());  // error: continue_stop(const stop_progress& stop,
+    std::ignore = node.add("p", stop_without_const());  // error: bool may_stop_host() const
+    std::ignore = node.add("p", member_without_const());  // error: bool is_still_member() const
+    std::ignore = node.add("p", intact_with_time());  // error: bool is_intact() const
+    std::ignore = node.add("p", hash_as_text());  // error: std::optional<replica_state_hash> hash_replica()
+    std::ignore = node.add(name, option_as_flag());  // error: std::string outdated_option() const
+    std::ignore = node.add(view, inherited());  // error: bool may_stop_host() const
 #else
     std::ignore = node.add(name, right());
     std::ignore = node.add(view, right());

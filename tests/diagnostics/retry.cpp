@@ -21,20 +21,26 @@ using error = std::runtime_error;
 expected<int, int> fetch();
 std::error_code store();
 std::optional<int> look_up();
-asio::awaitable<expected<int, int>> fetch_later();
 
 // clang-format off
-void returned_errors(const retry::retry_policy<>& policy, const test_environment& env) {
-    const retry::retry_environment here{env, env, env};
-    adapt::retry_on<error>(policy, fetch).value();  // warning: Use adapt::with_retry
-    adapt::retry_on<error>(env, policy, store).clear();  // warning: Use adapt::with_retry
-    adapt::retry_on<error>(retry::pipeline<>(), policy, {}, here, fetch).value();  // warning: Use adapt::with_retry
-    (void)adapt::async_retry_on<error>(policy, fetch_later);  // warning: Use adapt::async_retry
-    (void)adapt::async_retry_on<error>(env, policy, fetch_later);  // warning: Use adapt::async_retry
+void optional_result(const retry::retry_policy<>& policy) {
     adapt::retry_on<error>(policy, look_up);
 }
 
 #if COTERIE_MUST_FAIL
+asio::awaitable<expected<int, int>> fetch_later();
+asio::awaitable<std::error_code> store_later();
+expected<void, int> erase();
+
+void returned_errors(const retry::retry_policy<>& policy, const test_environment& env) {
+    const retry::retry_environment here{env, env, env};
+    (void)adapt::retry_on<error>(policy, fetch);  // error: Use adapt::with_retry
+    (void)adapt::retry_on<error>(env, policy, store);  // error: Use adapt::with_retry
+    (void)adapt::retry_on<error>(retry::pipeline<>(), policy, {}, here, erase);  // error: Use adapt::with_retry
+    (void)adapt::async_retry_on<error>(policy, fetch_later);  // error: Use adapt::async_retry
+    (void)adapt::async_retry_on<error>(env, policy, store_later);  // error: Use adapt::async_retry
+}
+
 std::optional<std::error_code> error_if_any();
 
 void blocked_node(const retry::retry_policy<>& policy, sim::node& self) {

@@ -17,7 +17,6 @@ enum class toy_errc : std::uint8_t {
     no_power,
     lost,  ///< Nobody has it. To do: look
            ///< for it.
-    gone COTERIE_DETAIL_DEPRECATED("use lost") = lost,
 };
 
 [[nodiscard]] constexpr const char* describe(toy_errc e) noexcept {

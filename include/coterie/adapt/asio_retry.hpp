@@ -51,7 +51,6 @@
 #include <coterie/adapt/detail/retry/retry_parts.hpp>
 #include <coterie/adapt/retry_on.hpp>  // IWYU pragma: export
 #include <coterie/core/clock.hpp>
-#include <coterie/core/detail/deprecated.hpp>
 #include <coterie/core/detail/environment.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/retry/attempt.hpp>
@@ -241,6 +240,9 @@ template <class... Exceptions, retry::backoff_policy Backoff = retry::exponentia
 [[nodiscard]] asio::awaitable<detail::awaited<Operation>> async_retry_on(
     retry::retry_policy<Backoff> policy, Operation operation,
     Classify classify = retry::error_class::transient, Options options = Options()) {
+    static_assert(!detail::may_hold_error<detail::awaited<Operation>>,
+                  "async_retry_on does not retry a returned error. Use adapt::async_retry, or let "
+                  "the operation store its result.");
     std::exception_ptr last;
     const auto attempt = [&](retry::attempt a) {
         return detail::attempt_catching<detail::caught<Exceptions...>>(operation, a, last);
@@ -280,7 +282,6 @@ template <class... Exceptions, coterie::detail::environment Environment,
 /// Takes options without a `classify`, so the exceptions are `transient`.
 template <class... Exceptions, retry::backoff_policy Backoff = retry::exponential_backoff<>,
           class Operation, detail::call_options Options = retry_options<>>
-    requires(!detail::returns_errors<Operation, detail::awaited<Operation>>)
 [[nodiscard]] auto async_retry_on(const retry::retry_policy<Backoff>& policy, Operation operation,
                                   const Options& options) {
     return adapt::async_retry_on<Exceptions...>(policy, std::move(operation),
@@ -291,41 +292,11 @@ template <class... Exceptions, retry::backoff_policy Backoff = retry::exponentia
 template <class... Exceptions, coterie::detail::environment Environment,
           retry::backoff_policy Backoff = retry::exponential_backoff<>, class Operation,
           detail::call_options Options = retry_options<>>
-    requires(!detail::returns_errors<Operation, detail::awaited<Operation>>)
 [[nodiscard]] auto async_retry_on(const Environment& env,
                                   const retry::retry_policy<Backoff>& policy, Operation operation,
                                   const Options& options) {
     return adapt::async_retry_on<Exceptions...>(env, policy, std::move(operation),
                                                 retry::error_class::transient, options);
-}
-
-// --- details ---------------------------------------------------------------------------------------
-
-template <class... Exceptions, retry::backoff_policy Backoff = retry::exponential_backoff<>,
-          class Operation, detail::classifier Classify = retry::error_class,
-          class Options = retry_options<>>
-    requires detail::returns_errors<Operation, detail::awaited<Operation>>
-COTERIE_DETAIL_DEPRECATED("This does not retry a returned error. Use adapt::async_retry.")
-[[nodiscard]] asio::awaitable<detail::awaited<Operation>> async_retry_on(
-    retry::retry_policy<Backoff> policy, Operation operation,
-    Classify classify = retry::error_class::transient, Options options = Options()) {
-    detail::warned_of<Operation> same{std::move(operation)};
-    return adapt::async_retry_on<Exceptions...>(std::move(policy), std::move(same),
-                                                std::move(classify), std::move(options));
-}
-
-template <class... Exceptions, coterie::detail::environment Environment,
-          retry::backoff_policy Backoff = retry::exponential_backoff<>, class Operation,
-          detail::classifier Classify = retry::error_class, class Options = retry_options<>>
-    requires detail::returns_errors<Operation, detail::awaited<Operation>>
-COTERIE_DETAIL_DEPRECATED("This does not retry a returned error. Use adapt::async_retry.")
-[[nodiscard]] auto async_retry_on(const Environment& env,
-                                  const retry::retry_policy<Backoff>& policy, Operation operation,
-                                  Classify classify = retry::error_class::transient,
-                                  const Options& options = Options()) {
-    detail::warned_of<Operation> same{std::move(operation)};
-    return adapt::async_retry_on<Exceptions...>(env, policy, std::move(same), std::move(classify),
-                                                options);
 }
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

@@ -34,7 +34,6 @@
 #include <coterie/core/assert.hpp>
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
-#include <coterie/core/detail/protocol_hooks.hpp>
 #include <coterie/core/detail/try_catch.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/host.hpp>
@@ -63,15 +62,11 @@ public:
 
     /// Adds a protocol as host::add does, and returns a handle for it. Requires: the thread does not run.
     template <hostable_protocol P>
-        requires(!coterie::detail::hook::has_near_miss<P>)
     expected<asio_handle<P>, host_error> add(std::string_view protocol_name, P p) {
-        return add_protocol(protocol_name, std::move(p));
-    }
-    /// Does the same, and warns at compile time that an optional function of the protocol has a wrong signature.
-    template <hostable_protocol P>
-        requires coterie::detail::hook::has_near_miss<P>
-    expected<asio_handle<P>, host_error> add(coterie::detail::hook::near_miss<P> name, P p) {
-        return add_protocol(name, std::move(p));
+        COTERIE_ASSERT(!thread_.joinable() && "add all protocols before start()");
+        const auto added = host_->add(protocol_name, std::move(p));
+        if (!added.has_value()) return unexpected(added.error());
+        return host_->handle(**added);
     }
 
     /// Sets the handler for exceptions of users' code, which would otherwise come out of `io_context::run`. It is called on the
@@ -98,13 +93,6 @@ public:
 
 private:
     basic_host_thread() = default;
-    template <class Name, class P>
-    expected<asio_handle<P>, host_error> add_protocol(Name name, P p) {
-        COTERIE_ASSERT(!thread_.joinable() && "add all protocols before start()");
-        const auto added = host_->add(name, std::move(p));
-        if (!added.has_value()) return unexpected(added.error());
-        return host_->handle(**added);
-    }
     void run();
     template <class Stop>
     bool end(Stop stop_host);

@@ -20,7 +20,6 @@
 #include <coterie/adapt/detail/retry/retry_parts.hpp>
 #include <coterie/adapt/with_retry.hpp>  // IWYU pragma: export
 #include <coterie/core/clock.hpp>
-#include <coterie/core/detail/deprecated.hpp>
 #include <coterie/core/detail/environment.hpp>
 #include <coterie/core/detail/platform.hpp>
 #include <coterie/core/expected.hpp>
@@ -83,6 +82,9 @@ auto retry_on(const retry::pipeline<Gates...>& gates, const retry::retry_policy<
               retry::deadline until, const retry::retry_environment<Parts...>& here,
               Operation&& operation, Classify&& classify = retry::error_class::transient) {
     using value = detail::attempt_result<Operation>;
+    static_assert(!detail::may_hold_error<value>,
+                  "retry_on does not retry a returned error. Use adapt::with_retry, or let the "
+                  "operation store its result.");
     using error = detail::caught<Exceptions...>;
     // The result alone is not enough: it loses the exception if a gate refuses the retry.
     std::exception_ptr last;
@@ -144,8 +146,7 @@ auto retry_on(const Environment& env, const retry::retry_policy<Backoff>& policy
 /// Takes options without a `classify`, so the exceptions are `transient`.
 template <class... Exceptions, retry::backoff_policy Backoff = retry::exponential_backoff<>,
           class Operation, detail::call_options Options = retry_options<>>
-    requires detail::is_no_coroutine_or_else_call_async_retry_on<Operation> &&
-             (!detail::returns_errors<Operation>)
+    requires detail::is_no_coroutine_or_else_call_async_retry_on<Operation>
 auto retry_on(const retry::retry_policy<Backoff>& policy, Operation&& operation,
               const Options& options) {
     return adapt::retry_on<Exceptions...>(policy, operation, retry::error_class::transient,
@@ -156,53 +157,11 @@ auto retry_on(const retry::retry_policy<Backoff>& policy, Operation&& operation,
 template <class... Exceptions, coterie::detail::environment Environment,
           retry::backoff_policy Backoff = retry::exponential_backoff<>, class Operation,
           detail::call_options Options = retry_options<>>
-    requires detail::is_no_coroutine_or_else_call_async_retry_on<Operation> &&
-             (!detail::returns_errors<Operation>)
+    requires detail::is_no_coroutine_or_else_call_async_retry_on<Operation>
 auto retry_on(const Environment& env, const retry::retry_policy<Backoff>& policy,
               Operation&& operation, const Options& options) {
     return adapt::retry_on<Exceptions...>(env, policy, operation, retry::error_class::transient,
                                           options);
-}
-
-// --- details ---------------------------------------------------------------------------------------
-
-// Each form has its own warning, since only a warning at the caller's line gets out of a system header.
-template <class... Exceptions, class... Gates,
-          retry::backoff_policy Backoff = retry::exponential_backoff<>, class... Parts,
-          class Operation, class Classify = retry::error_class>
-    requires detail::is_no_coroutine_or_else_call_async_retry_on<Operation> &&
-             detail::returns_errors<Operation>
-COTERIE_DETAIL_DEPRECATED("This does not retry a returned error. Use adapt::with_retry.")
-auto retry_on(const retry::pipeline<Gates...>& gates, const retry::retry_policy<Backoff>& policy,
-              retry::deadline until, const retry::retry_environment<Parts...>& here,
-              Operation&& operation, Classify&& classify = retry::error_class::transient) {
-    detail::warned_of<Operation&> same{operation};
-    return adapt::retry_on<Exceptions...>(gates, policy, until, here, same, classify);
-}
-
-template <class... Exceptions, retry::backoff_policy Backoff = retry::exponential_backoff<>,
-          class Operation, detail::classifier Classify = retry::error_class,
-          class Options = retry_options<>>
-    requires detail::is_no_coroutine_or_else_call_async_retry_on<Operation> &&
-             detail::returns_errors<Operation>
-COTERIE_DETAIL_DEPRECATED("This does not retry a returned error. Use adapt::with_retry.")
-auto retry_on(const retry::retry_policy<Backoff>& policy, Operation&& operation,
-              Classify&& classify = retry::error_class::transient, const Options& options = {}) {
-    detail::warned_of<Operation&> same{operation};
-    return adapt::retry_on<Exceptions...>(policy, same, classify, options);
-}
-
-template <class... Exceptions, coterie::detail::environment Environment,
-          retry::backoff_policy Backoff = retry::exponential_backoff<>, class Operation,
-          detail::classifier Classify = retry::error_class, class Options = retry_options<>>
-    requires detail::is_no_coroutine_or_else_call_async_retry_on<Operation> &&
-             detail::returns_errors<Operation>
-COTERIE_DETAIL_DEPRECATED("This does not retry a returned error. Use adapt::with_retry.")
-auto retry_on(const Environment& env, const retry::retry_policy<Backoff>& policy,
-              Operation&& operation, Classify&& classify = retry::error_class::transient,
-              const Options& options = {}) {
-    detail::warned_of<Operation&> same{operation};
-    return adapt::retry_on<Exceptions...>(env, policy, same, classify, options);
 }
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

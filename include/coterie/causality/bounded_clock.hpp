@@ -31,9 +31,9 @@
 #include <coterie/causality/detail/clock_as_key.hpp>
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
-#include <coterie/core/detail/deprecated.hpp>
 #include <coterie/core/detail/environment.hpp>
 #include <coterie/core/detail/printer.hpp>
+#include <coterie/core/detail/refused_copy.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
@@ -119,21 +119,13 @@ private:
     kernel_clock_options options_;
 };
 
-/// A clock's error that a test sets. Give it to a clock by reference.
+/// A clock's error that a test sets. Give it to a clock by reference: a copy does not compile.
 ///
 /// Thread safety: none.
 class manual_clock_error {
 public:
     explicit constexpr manual_clock_error(const clock_error_bound& bound = {}) noexcept
         : bound_(bound) {}
-
-    /// A copy warns, because an object that was given a copy would ignore `set`.
-    COTERIE_DETAIL_DEPRECATED(
-        "A copy of manual_clock_error ignores set(). Use a reference (manual_clock_error&).")
-    manual_clock_error(const manual_clock_error&) = default;
-    manual_clock_error(manual_clock_error&&) noexcept = default;
-    manual_clock_error& operator=(const manual_clock_error&) = default;
-    manual_clock_error& operator=(manual_clock_error&&) noexcept = default;
 
     /// Returns the error that was set last.
     [[nodiscard]] constexpr clock_error_bound read() noexcept {
@@ -148,6 +140,7 @@ public:
 private:
     clock_error_bound bound_;
     std::uint64_t reads_ = 0;
+    [[no_unique_address]] coterie::detail::refused_copy<manual_clock_error> refused_copy_;
 };
 
 /// The interval that the true time is in, both ends included. Requires: earliest <= latest.

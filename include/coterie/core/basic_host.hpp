@@ -24,7 +24,6 @@
 #include <coterie/core/detail/call_table.hpp>
 #include <coterie/core/detail/counted_scope.hpp>
 #include <coterie/core/detail/host_observer.hpp>
-#include <coterie/core/detail/protocol_hooks.hpp>
 #include <coterie/core/detail/small_vector.hpp>
 #include <coterie/core/detail/try_catch.hpp>
 #include <coterie/core/detail/type_tag.hpp>
@@ -98,18 +97,9 @@ public:
 
     /// Adds a protocol, and restores it from its snapshot and records. Peers must use the same name for it. The host
     /// starts it at its first call, or soon after the program has returned. The pointer is valid as long as the host.
-    /// Errors: host_errc.
+    /// Requires: each optional function of the protocol has the signature that the host calls. Errors: host_errc.
     template <hostable_protocol P>
-        requires(!detail::hook::has_near_miss<P>)
-    expected<hosted<P>*, host_error> add(std::string_view protocol_name, P p) {
-        return add_protocol(protocol_name, std::move(p));
-    }
-    /// Does the same, and warns at compile time that an optional function of the protocol has a wrong signature.
-    template <hostable_protocol P>
-        requires detail::hook::has_near_miss<P>
-    expected<hosted<P>*, host_error> add(detail::hook::near_miss<P> name, P p) {
-        return add_protocol(name.protocol_name, std::move(p));
-    }
+    expected<hosted<P>*, host_error> add(std::string_view protocol_name, P p);
 
     /// Returns the protocol with a name, or null. Requires: it is a P.
     template <hostable_protocol P>
@@ -336,8 +326,6 @@ private:
     [[nodiscard]] callback<void()> take_timer(timer_map::iterator at);
     void run_timers(steady_time time);
     void wake_protocols(steady_time time);
-    template <hostable_protocol P>
-    expected<hosted<P>*, host_error> add_protocol(std::string_view protocol_name, P p);
     [[nodiscard]] std::optional<host_error> check_name(std::string_view protocol_name) const;
     void adopt(std::unique_ptr<detail::any_hosted> owned);
     [[nodiscard]] host_traits traits_for(std::string_view protocol_name, group_commit* log,

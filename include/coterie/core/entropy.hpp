@@ -13,7 +13,7 @@
 #include <type_traits>
 
 #include <coterie/core/detail/bits.hpp>
-#include <coterie/core/detail/deprecated.hpp>
+#include <coterie/core/detail/refused_copy.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/random.hpp>
 
@@ -49,19 +49,11 @@ concept entropy_source = requires(std::remove_reference_t<E>& source, std::span<
 
 /// Repeatable bytes for tests: equal seeds give equal bytes on every platform. They are not secret.
 ///
+/// A copy would repeat the bytes, so it does not compile: lend the source by reference.
 /// Complexity: linear. Thread safety: none.
 class seeded_entropy {
 public:
     explicit constexpr seeded_entropy(std::uint64_t seed) noexcept : random_(seed, "entropy") {}
-
-    /// A copy warns, because an object that was given a copy would repeat the bytes, and so the ids, of the original.
-    COTERIE_DETAIL_DEPRECATED(
-        "A copy of seeded_entropy repeats its bytes. Use coterie::test_environment, a reference "
-        "(seeded_entropy&), or another seed.")
-    seeded_entropy(const seeded_entropy&) = default;
-    seeded_entropy(seeded_entropy&&) noexcept = default;
-    seeded_entropy& operator=(const seeded_entropy&) = default;
-    seeded_entropy& operator=(seeded_entropy&&) noexcept = default;
 
     /// Never fails.
     constexpr expected<void, entropy_errc> fill(std::span<std::byte> out) noexcept {
@@ -75,6 +67,7 @@ public:
 
 private:
     rng random_;
+    [[no_unique_address]] detail::refused_copy<seeded_entropy> refused_copy_;
 };
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI

@@ -187,9 +187,9 @@ public:
     [[nodiscard]] std::optional<Value> find(const Key& key) const {
         return find_as<std::optional<Value>>(key);
     }
-    /// Returns the same in a class derived from `std::optional<Value>`, which warns of `find(key)->increment(me)`.
+    /// Returns the same in a class derived from `std::optional<Value>`, with which `find(key)->increment(me)` does not compile.
     ///
-    /// There is no warning for a const map, for `find_or_default(key).increment(me)`, for a type of your own, or for the
+    /// That is not caught for a const map, for `find_or_default(key).increment(me)`, for a type of your own, or for the
     /// fields of a struct. A pointer or an iterator into the result is valid only while that copy lives.
     [[nodiscard]] auto find(const Key& key)
         requires detail::library_crdt<Value>

@@ -32,6 +32,7 @@
 #include <coterie/membership/swim_options.hpp>
 #include <coterie/placement/node.hpp>
 #include <coterie/replication/basic_replica.hpp>
+#include <coterie/replication/detail/leaderless/key_hash.hpp>
 #include <coterie/replication/detail/watch_members.hpp>
 #include <coterie/replication/replicated_map.hpp>  // IWYU pragma: export
 #include <coterie/replication/ring_manager.hpp>    // IWYU pragma: export
@@ -71,10 +72,12 @@ public:
     /// `first_ring` is the ring that the cluster began with. It is the same on all nodes for ever, also on those that
     /// join later; the stored view and later views of other nodes take its place. `name` has 1 to 47 characters. A `swim`
     /// or a `split_brain_resolver` that the host runs as "members" is shared, and keeps its options. The event handlers
-    /// of all protocols stay free for the program. Errors: host_errc. Requires: valid options.
+    /// of all protocols stay free for the program. See store_identity for `token_of`. Errors: host_errc.
+    /// Requires: valid options.
     [[nodiscard]] static expected<clustered_map, host_error> add(
         host& node, std::string_view name, const ring_view& first_ring,
-        const clustered_map_options& options = {});
+        const clustered_map_options& options = {},
+        std::uint64_t (*token_of)(const Key&) = detail::default_token<Key>);
 
     /// Returns the map, to read and write. Connect it with its store by `on_event`.
     [[nodiscard]] hosted<map_type>& map() const noexcept { return *map_; }
@@ -128,7 +131,8 @@ private:
 
 template <class Key, replicated_value Value>
 auto clustered_map<Key, Value>::add(host& node, std::string_view name, const ring_view& first_ring,
-                                    const clustered_map_options& options)
+                                    const clustered_map_options& options,
+                                    std::uint64_t (*token_of)(const Key&))
     -> expected<clustered_map, host_error> {
     const replica_options copies = coterie::detail::checked(options).map.copies;
     if (name.empty() || name.size() > host::max_protocol_name - id_digits - 1)
@@ -141,7 +145,7 @@ auto clustered_map<Key, Value>::add(host& node, std::string_view name, const rin
         node.add(std::string(name) + " ring", ring_manager(node.name(), first_ring, managing));
     if (!ring.has_value()) return unexpected(ring.error());
     cluster.ring_ = *ring;
-    map_type unstarted(node, cluster.view(), options.map, options.secret);
+    map_type unstarted(node, cluster.view(), options.map, options.secret, token_of);
     unstarted.set_first_ring(cluster.ring_->protocol().cluster());
     unstarted.pause_serving(!cluster.ring_->protocol().is_confirmed(), node.now());
     // Nodes with different first rings must not meet, because the writes of one would miss the reads of the other.

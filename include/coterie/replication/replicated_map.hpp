@@ -31,6 +31,7 @@
 #include <coterie/core/peer_wait.hpp>
 #include <coterie/replication/coordinator.hpp>
 #include <coterie/replication/detail/integrity.hpp>
+#include <coterie/replication/detail/leaderless/key_hash.hpp>
 #include <coterie/replication/map_calls.hpp>     // IWYU pragma: export
 #include <coterie/replication/map_requests.hpp>  // IWYU pragma: export
 #include <coterie/replication/replica.hpp>
@@ -104,13 +105,15 @@ public:
           copies_(identity, view, options.copies, std::forward<Clock>(clock)) {
         requests_.clock_ = copies_.clock_;
     }
-    /// Makes the map of a host's node (core/host.hpp), with the host's clock.
+    /// Makes the map of a host's node (core/host.hpp), with the host's clock. See store_identity for the last two arguments.
     template <class Host>
         requires requires(const Host& node) { node.wall_clock(); }
     replicated_map(const Host& node, const ring_view& view,
-                   const replicated_map_options& options = {}, const hash_key& secret = {})
-        : replicated_map({.name = node.name(), .boot = node.boot(), .secret = secret}, view,
-                         options, node.wall_clock()) {}
+                   const replicated_map_options& options = {}, const hash_key& secret = {},
+                   std::uint64_t (*token_of)(const Key&) = detail::default_token<Key>)
+        : replicated_map(
+              {.name = node.name(), .boot = node.boot(), .token_of = token_of, .secret = secret},
+              view, options, node.wall_clock()) {}
 
     /// Reads or writes a key: see basic_coordinator.
     expected<std::uint64_t, not_sent> read(const Key& key, const read_options& options,

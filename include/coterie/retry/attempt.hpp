@@ -11,7 +11,6 @@
 #include <utility>
 
 #include <coterie/core/clock.hpp>
-#include <coterie/core/detail/deprecated.hpp>
 #include <coterie/core/detail/platform.hpp>
 #include <coterie/core/detail/printer.hpp>
 #include <coterie/core/random.hpp>
@@ -111,6 +110,10 @@ struct call_report {
 template <monotonic_clock Clock, class Sleeper, random_bit_generator Random,
           budget Budget = no_budget, observer Observer = no_observer>
 struct retry_environment {
+    static_assert(sleeper_fits<Sleeper, Clock&>,
+                  "A manual clock stands still during a real sleep, so no deadline comes. Use "
+                  "coterie::test_environment, or manual_sleeper.");
+
     Clock& clock;
     Sleeper& sleeper;
     Random& random;
@@ -155,25 +158,6 @@ struct owned_environment {
 };
 
 }  // namespace detail
-
-// The destructor carries the warning, because compilers ignore a deprecated class when they deduce its arguments.
-// It has a body, so that it is always called.
-template <monotonic_clock Clock, class Sleeper, random_bit_generator Random, budget Budget,
-          observer Observer>
-    requires(!sleeper_fits<Sleeper, Clock&>)
-struct retry_environment<Clock, Sleeper, Random, Budget, Observer> {
-    Clock& clock;
-    Sleeper& sleeper;
-    Random& random;
-    Budget& budget = detail::endless_budget;
-    Observer& observer = detail::nobody;
-    call_report* report = nullptr;
-
-    COTERIE_DETAIL_DEPRECATED(
-        "A manual clock stands still during a real sleep, so no deadline comes. Use "
-        "coterie::test_environment, or manual_sleeper.")
-    constexpr ~retry_environment() {}  // NOLINT(modernize-use-equals-default)
-};
 
 #if COTERIE_DETAIL_AGGREGATE_GUIDES
 template <class Clock, class Sleeper, class Random, class... Rest>

@@ -4,18 +4,16 @@
 // The optional members of a protocol, and how a host detects each one. docs/hosts.md says when the host calls them.
 //
 // A function with the right name and another signature is a near miss. The host cannot call it, so a protocol that says
-// "not ready" would count as ready. A near miss must keep compiling, so `host::add` warns of it.
+// "not ready" would count as ready. So `host::add` refuses a near miss at compile time.
 
 #include <concepts>
 #include <cstdint>
 #include <optional>
 #include <string>
-#include <string_view>
 #include <type_traits>
 #include <vector>
 
 #include <coterie/core/clock.hpp>
-#include <coterie/core/detail/deprecated.hpp>
 #include <coterie/core/host_traits.hpp>
 #include <coterie/core/peer_wait.hpp>
 #include <coterie/core/protocol.hpp>
@@ -34,9 +32,6 @@ struct any {
 };
 
 // Defines the type `name`, whose `is_in<P>` tells whether the host's call compiles for the protocol P.
-//
-// For a near miss, `add` takes the protocol's name as this type. The conversion then warns at the caller's own line,
-// where compilers do not hide it as they do in a system header.
 // NOLINTBEGIN(bugprone-macro-parentheses): the arguments are a name and a requirement
 #define COTERIE_DETAIL_HOOK(name, signature, ...)                                              \
     struct name {                                                                              \
@@ -54,17 +49,14 @@ struct any {
                          takes<P, any, any> || takes<P, any, any, any>;                        \
         };                                                                                     \
                                                                                                \
-        template <std::convertible_to<std::string_view> Text>                                  \
-        COTERIE_DETAIL_DEPRECATED("The host ignores the protocol's " #name                     \
-                                  ". It expects: " signature)                                  \
-        name(const Text& text)                                                                 \
-            : protocol_name(text) {}                                                           \
-                                                                                               \
-        std::string_view protocol_name;                                                        \
+        template <class P>                                                                     \
+        static constexpr void refuse_near_miss() {                                             \
+            static_assert(!is_near_miss<P>, "The host cannot call the protocol's " #name       \
+                                            ". Rename it, or declare it as: " signature);      \
+        }                                                                                      \
     }
 // NOLINTEND(bugprone-macro-parentheses)
 
-// NOLINTBEGIN(google-explicit-constructor): the implicit conversion carries the warning
 // clang-format off
 
 // Recovery
@@ -114,7 +106,6 @@ COTERIE_DETAIL_HOOK(outdated_option, "std::string outdated_option() const",
     { const_p.outdated_option() } -> std::convertible_to<std::string>);
 
 // clang-format on
-// NOLINTEND(google-explicit-constructor)
 #undef COTERIE_DETAIL_HOOK
 
 // A protocol sets these three by a `static constexpr bool`.
@@ -127,20 +118,17 @@ template <class P>
 inline constexpr bool gossips_addresses = requires { requires P::gossips_addresses; };
 
 template <class P, class... Hooks>
-struct first_near_miss : std::type_identity<void> {};
-template <class P, class Hook, class... Others>
-struct first_near_miss<P, Hook, Others...>
-    : std::conditional_t<Hook::template is_near_miss<P>, std::type_identity<Hook>,
-                         first_near_miss<P, Others...>> {};
+constexpr void refuse_near_misses_of() {
+    (Hooks::template refuse_near_miss<P>(), ...);
+}
 
-/// The first hook that P has with a wrong signature, or void.
+/// Fails to compile if P has a hook with a wrong signature.
 template <class P>
-using near_miss = typename first_near_miss<
-    P, run_on, try_restore, explain_undecodable, storage_problem, met, stream_changed,
-    note_sender_version, take_changed_members, why_not_ready, has_proved_quorum, waits, give_up_on,
-    continue_stop, may_stop_host, is_still_member, is_intact, hash_replica, outdated_option>::type;
-
-template <class P>
-concept has_near_miss = !std::is_void_v<near_miss<P>>;
+constexpr void refuse_near_misses() {
+    refuse_near_misses_of<P, run_on, try_restore, explain_undecodable, storage_problem, met,
+                          stream_changed, note_sender_version, take_changed_members, why_not_ready,
+                          has_proved_quorum, waits, give_up_on, continue_stop, may_stop_host,
+                          is_still_member, is_intact, hash_replica, outdated_option>();
+}
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::detail::hook

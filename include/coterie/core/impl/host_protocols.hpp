@@ -30,7 +30,8 @@
 namespace coterie::inline COTERIE_DETAIL_ABI {
 
 template <hostable_protocol P>
-expected<hosted<P>*, host_error> host::add_protocol(std::string_view protocol_name, P p) {
+expected<hosted<P>*, host_error> host::add(std::string_view protocol_name, P p) {
+    detail::hook::refuse_near_misses<P>();
     assert_own_thread();
     if (auto bad = check_name(protocol_name)) return unexpected(*std::move(bad));
     std::unique_ptr<group_commit> log;

@@ -2,25 +2,16 @@
 #pragma once
 
 // The result of or_map::find. The `->` of a std::optional yields an lvalue even on a temporary, so a CRDT
-// cannot tell `map.find(key)->increment(me)` from the update of a named copy. This optional can, and warns.
-// A read gets no warning, because `*map.find(key)->value()` is correct.
+// cannot tell `map.find(key)->increment(me)` from the update of a named copy. This optional can, and refuses it.
+// A read compiles, because `*map.find(key)->value()` is correct.
 
-#include <cstddef>
 #include <optional>
-#include <tuple>
 #include <utility>
 
-#include <coterie/causality/version_vector.hpp>
-#include <coterie/core/detail/deprecated.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
-#include <coterie/crdt/detail/amount.hpp>
 #include <coterie/crdt/lattice.hpp>
 #include <coterie/crdt/wire_type.hpp>
-
-#define COTERIE_DETAIL_LOST    \
-    COTERIE_DETAIL_DEPRECATED( \
-        "this changes only a temporary copy: call or_map::update, or name the copy")
 
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
@@ -29,60 +20,23 @@ template <class Value>
 concept library_crdt =
     requires { requires is_library_template(Value::type_on_wire); } && delta_lattice<Value>;
 
+/// It cannot be called. The compiler prints this name.
+struct changes_only_a_temporary_copy_so_call_or_map_update {};
+
+/// Hides the updates of a CRDT, which would be lost on a temporary.
 template <class Value>
-class temporary;
-
-/// Hides the updates of a CRDT, which are lost on a temporary. Only those that are called have to exist.
-template <template <class...> class Crdt, class... Arguments>
-class temporary<Crdt<Arguments...>> : public Crdt<Arguments...> {
-    using base = Crdt<Arguments...>;
-
-    // A forwarding template would refuse braces. Each CRDT has the types that it uses in these places.
-    static constexpr std::size_t count = sizeof...(Arguments);
-    template <std::size_t Index>
-    using argument = const std::tuple_element_t<Index % count, std::tuple<Arguments...>>&;
-    using element = argument<0>;
-    using mapped = argument<1>;
-    using time = argument<count - 2>;
-    using replica = argument<count - 1>;
-    static constexpr bool is_map = base::type_on_wire == wire_type::or_map;
+class temporary : public Value {
+    using lost = changes_only_a_temporary_copy_so_call_or_map_update;
 
 public:
-    explicit temporary(base&& copy) noexcept : base(std::move(copy)) {}
+    explicit temporary(Value&& copy) noexcept : Value(std::move(copy)) {}
     temporary* operator->() noexcept { return this; }
 
-    // clang-format off
-    COTERIE_DETAIL_LOST auto increment(replica r, amount n = 1) { return base::increment(r, n); }
-    COTERIE_DETAIL_LOST auto decrement(replica r, amount n = 1) { return base::decrement(r, n); }
-    COTERIE_DETAIL_LOST auto increment(replica r, element x, amount n = 1) requires is_map { return base::increment(r, x, n); }
-    COTERIE_DETAIL_LOST auto decrement(replica r, element x, amount n = 1) requires is_map { return base::decrement(r, x, n); }
-    COTERIE_DETAIL_LOST auto transfer(replica r, replica to, amount n) { return base::transfer(r, to, n); }
-    COTERIE_DETAIL_LOST auto enable(replica r) { return base::enable(r); }
-    COTERIE_DETAIL_LOST auto disable(replica r) { return base::disable(r); }
-    COTERIE_DETAIL_LOST auto clear(replica r) { return base::clear(r); }
-    COTERIE_DETAIL_LOST auto add(element x) { return base::add(x); }
-    COTERIE_DETAIL_LOST auto add(replica r, element x) { return base::add(r, x); }
-    COTERIE_DETAIL_LOST auto remove(element x) { return base::remove(x); }
-    COTERIE_DETAIL_LOST auto remove(replica r, element x) { return base::remove(r, x); }
-    COTERIE_DETAIL_LOST auto remove(replica r, time t, element x) { return base::remove(r, t, x); }
-    COTERIE_DETAIL_LOST auto assign(element x) { return base::assign(x); }
-    COTERIE_DETAIL_LOST auto assign(replica r, element x) { return base::assign(r, x); }
-    COTERIE_DETAIL_LOST auto assign(replica r, time t, element x) { return base::assign(r, t, x); }
-    COTERIE_DETAIL_LOST auto assign(replica r, time t, element x, mapped v) { return base::assign(r, t, x, v); }
-    COTERIE_DETAIL_LOST auto update(replica r, element x, auto&& f) { return base::update(r, x, f); }
-    COTERIE_DETAIL_LOST void merge(const base& other, const auto&... retired) { base::merge(other, retired...); }
-    template <class Set = base>
-    COTERIE_DETAIL_LOST auto remove_observed(const typename Set::context_type& x) { return base::remove_observed(x); }
-    template <class Set = base>
-    COTERIE_DETAIL_LOST auto forget_removes(const causality::version_vector<typename Set::replica_type>& stable) {
-        return base::forget_removes(stable);
-    }
+    static constexpr lost add{}, assign{}, clear{}, decrement{}, disable{}, enable{},
+        forget_removes{}, increment{}, merge{}, remove{}, remove_observed{}, transfer{}, update{};
 
-    [[nodiscard]] decltype(auto) context() { return static_cast<base&&>(*this).context(); }
-    // clang-format on
+    [[nodiscard]] decltype(auto) context() { return static_cast<Value&&>(*this).context(); }
 };
-
-#undef COTERIE_DETAIL_LOST
 
 /// A std::optional that gives out no reference while it is a temporary.
 template <class Value>

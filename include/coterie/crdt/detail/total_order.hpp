@@ -16,7 +16,6 @@
 #include <type_traits>
 #include <utility>
 
-#include <coterie/core/detail/deprecated.hpp>
 #include <coterie/core/detail/same_value.hpp>
 #include <coterie/core/wire.hpp>
 
@@ -121,10 +120,10 @@ constexpr order_kind order_kind_of() {
 }
 
 template <class T>
-COTERIE_DETAIL_DEPRECATED(
+[[deprecated(
     "this type may be only partially ordered: its <=> gives std::partial_ordering, and replicas "
     "diverge on unordered values. If floating-point members are the only cause, add `static "
-    "constexpr bool is_totally_ordered = true;` to the class")
+    "constexpr bool is_totally_ordered = true;` to the class")]]
 constexpr void warn_of_unknown_order() {}
 
 /// Refuses a partially ordered element, key or value: `static_assert(detail::check_order<T>());`.

@@ -107,22 +107,12 @@ concept awaitable = requires(T value) { value.await_resume(); } ||
 template <class Operation>
 concept is_no_coroutine_or_else_call_async_retry_on = !awaitable<attempt_result<Operation>>;
 
-/// An operation whose caller has been warned, so that the overload which warns can call the one which works.
-template <class Operation>
-struct warned_of {
-    static constexpr bool was_warned_of = true;
-    auto operator()(retry::attempt a) { return detail::start_attempt(operation, a); }
-
-    Operation operation;
-};
-
 template <class Result>
 concept optional_result = std::is_same_v<Result, std::optional<typename Result::value_type>>;
 
 /// For a function that throws its errors, an empty optional is a normal result.
-template <class Operation, class Result = attempt_result<Operation>>
-concept returns_errors = retry::detail::known_result<Result> && !optional_result<Result> &&
-                         !requires { std::remove_reference_t<Operation>::was_warned_of; };
+template <class Result>
+concept may_hold_error = retry::detail::known_result<Result> && !optional_result<Result>;
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail
 
