@@ -69,21 +69,6 @@ void change_ring_to(clocked_map& s, const std::vector<std::string>& nodes) {
     s.tell_view();
 }
 
-/// From now on a node responds to clock probes as earlier releases do.
-void respond_as_release(clocked_map& s, const std::vector<std::string>& nodes) {
-    s.lose_if([&s, nodes](const clocked_map::letter& l) {
-        if (l.what.told_time() == nullptr) return false;
-        for (const std::string& node : nodes) {
-            if (l.from != node) continue;
-            clocked_map::letter old = l;
-            old.what.what = replication::fetch_answer<std::string, test::text>{.done = 1};
-            s.mail().push_back(old);
-            return true;
-        }
-        return false;
-    });
-}
-
 }  // namespace
 
 TEST_CASE("nodes that boot with a clock far ahead keep their tombstones", "[wrong_clocks]") {
@@ -380,21 +365,6 @@ TEST_CASE("a node without peers purges tombstones after a boot in 1970", "[wrong
     s.run(seconds(50));
     CHECK(s.keys("a").size() == 1);
     s.run(seconds(20));
-    CHECK(s.keys("a").size() == 0);
-}
-
-TEST_CASE("beside earlier releases a node writes and purges by its own clock", "[wrong_clocks]") {
-    clocked_map s({"a", "b", "c"}, 3, with_scans(minutes(1)));
-    respond_as_release(s, {"b", "c"});
-    s.isolate("c");
-    s.restart("a");
-    CHECK(s.write("a", "k", {}).result == outcome::ok);
-    s.run(seconds(5));
-    s.shift_clock("a", hours(720));
-    s.run(seconds(5));
-    s.shift_clock("a", hours(0));
-    CHECK(s.keys("a").size() == 1);
-    s.run(minutes(1));
     CHECK(s.keys("a").size() == 0);
 }
 

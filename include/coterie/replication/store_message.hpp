@@ -138,8 +138,7 @@ struct write_answer {
 
 /// The bit that marks the request number of a clock probe, and of its response.
 ///
-/// A probe is a fetch_request for the token 0. Earlier releases respond to it as to any fetch, which tells the sender
-/// that they are in reach and tell no time.
+/// A probe is a fetch_request for the token 0.
 inline constexpr std::uint64_t clock_probe_bit = std::uint64_t{1} << 62;
 
 /// The response to a clock probe. Times are milliseconds since 1970.
@@ -203,12 +202,10 @@ struct store_message {
 
     /// Returns whether the message is a clock probe, or the response to one.
     [[nodiscard]] bool is_about_clocks() const noexcept {
-        if ((request & clock_probe_bit) == 0) return false;
         const auto* const fetch = std::get_if<fetch_request>(&what);
-        if (fetch != nullptr) return fetch->tokens.size() == 1 && fetch->tokens.front() == 0;
-        return std::holds_alternative<clock_answer>(what) ||
-               std::holds_alternative<fetch_answer<Key, Value>>(what) ||
-               std::holds_alternative<refusal_answer>(what);
+        if (fetch == nullptr) return told_time() != nullptr;
+        return (request & clock_probe_bit) != 0 && fetch->tokens.size() == 1 &&
+               fetch->tokens.front() == 0;
     }
 
     /// Returns the time in the response to a clock probe, or null.

@@ -36,7 +36,7 @@ public:
     /// The response of one peer.
     struct vote {
         std::string peer;
-        std::optional<clock_offset> wall;    ///< empty from an earlier release, which tells no time
+        clock_offset wall;                   ///< the reading of the peer's wall clock
         std::optional<clock_offset> agreed;  ///< the time that the peer has agreed on with others
     };
 
@@ -46,12 +46,6 @@ public:
     void add(vote v) {
         std::erase_if(votes_, [&v](const vote& earlier) { return earlier.peer == v.peer; });
         votes_.push_back(std::move(v));
-    }
-    /// Returns the number of responses.
-    [[nodiscard]] std::size_t size() const noexcept { return votes_.size(); }
-    /// Returns the number of responses without a time.
-    [[nodiscard]] std::size_t abstentions() const noexcept {
-        return count([](const vote& v) { return !v.wall.has_value(); });
     }
 
     /// Returns the time of a majority, if there is one. It is `own` if that clock is right.
@@ -80,24 +74,18 @@ public:
 private:
     /// Returns the times that this node and its peers use, or none if no peer has told one.
     [[nodiscard]] std::vector<clock_offset> candidates(clock_offset own) const {
-        if (abstentions() == size()) return {};
+        if (votes_.empty()) return {};
         std::vector<clock_offset> times{own};
-        for (const vote& v : votes_)
-            if (v.wall.has_value()) times.push_back(v.agreed.value_or(*v.wall));
+        for (const vote& v : votes_) times.push_back(v.agreed.value_or(v.wall));
         return times;
-    }
-
-    template <class Predicate>
-    [[nodiscard]] std::size_t count(Predicate holds) const {
-        return static_cast<std::size_t>(std::ranges::count_if(votes_, holds));
     }
 
     /// Three wall clocks, or all of a smaller ring, overrule earlier agreements. Otherwise a cluster could never follow
     /// a correction of all its clocks.
     [[nodiscard]] bool do_walls_agree(clock_offset own, std::size_t peers) const {
-        const std::size_t agreeing = count(
-            [own](const vote& v) { return v.wall.has_value() && clocks_agree(own, *v.wall); });
-        return agreeing > 0 && agreeing + abstentions() >= std::min<std::size_t>(peers, 2);
+        const auto agreeing = static_cast<std::size_t>(std::ranges::count_if(
+            votes_, [own](const vote& v) { return clocks_agree(own, v.wall); }));
+        return agreeing > 0 && agreeing >= std::min<std::size_t>(peers, 2);
     }
 
     std::vector<vote> votes_;

@@ -61,15 +61,15 @@ public:
     void probe(std::uint64_t route, channel via, steady_time now, Output& out);
     /// Returns the response to a probe.
     [[nodiscard]] clock_answer respond(steady_time now);
-    /// Takes the response to a probe. `answer` is null if a node of an earlier release has responded.
-    void take(const std::string& from, std::uint64_t request, const clock_answer* answer,
+    /// Takes the response to a probe.
+    void take(const std::string& from, std::uint64_t request, const clock_answer& answer,
               steady_time now);
 
     /// Returns whether a probe was ever sent.
     [[nodiscard]] bool has_probed() const noexcept { return asked_at_.has_value(); }
     /// Returns whether the node has probed its peers, and has not learned a time from them since its start.
     [[nodiscard]] bool awaits_time() const noexcept { return has_probed() && !has_time(); }
-    /// Returns whether peers have confirmed the time since the last step of the clock, or none of them is able to.
+    /// Returns whether peers have confirmed the time since the last step of the clock, or there are no peers.
     [[nodiscard]] bool is_confirmed(steady_time now) { return read(now).is_confirmed; }
     /// Returns whether the peers have left the time unconfirmed for longer than `patience`.
     [[nodiscard]] bool is_overdue(steady_time now) const noexcept {
@@ -103,7 +103,7 @@ public:
         return timestamp_of(milliseconds(issued.word() >> 16) + max_clock_skew + milliseconds(1));
     }
     /// Returns a timestamp that is at least `age` old, whatever this node's wall clock says; zero if none is known.
-    /// Without peers that tell the time, a step ahead counts from now on if it has lasted for `age`.
+    /// Without peers, a step ahead counts from now on if it has lasted for `age`.
     [[nodiscard]] timestamp before(milliseconds age, steady_time now);
     /// The same, but no step begins to count, however small `age` is.
     [[nodiscard]] timestamp believed_before(milliseconds age, steady_time now);
@@ -142,12 +142,10 @@ private:
     [[nodiscard]] std::uint64_t number_at(steady_time now) const noexcept {
         return (life_ + static_cast<std::uint64_t>(since_epoch(now).count())) & number_mask;
     }
-    [[nodiscard]] bool is_on_its_own() const noexcept { return is_alone() || has_old_peers_; }
-    [[nodiscard]] bool has_time() const noexcept { return known_.has_value() || is_on_its_own(); }
+    [[nodiscard]] bool has_time() const noexcept { return known_.has_value() || is_alone(); }
     reading read(steady_time now);
     bool observe_at(timestamp seen, milliseconds time) noexcept;
     [[nodiscard]] std::optional<agreement> decide(clock_offset own) const;
-    void end_round(steady_time now);
 
     any_wall_clock clock_;
     std::vector<std::string> peers_;  // sorted
@@ -158,11 +156,10 @@ private:
     std::optional<steady_time> asked_at_;
     std::optional<steady_time> doubted_since_;
     std::optional<agreement> known_;
-    bool has_old_peers_ = false;  // They tell no time, and the others have not decided.
     bool has_one_owner_ = false;  // The settled ring has one node.
     bool is_only_owner_ = false;
 
-    // Without peers that tell the time, a later clock is believed once it has run evenly for long.
+    // Without peers, a later clock is believed once it has run evenly for long.
     std::optional<clock_offset> believed_;
     clock_offset latest_{0};
     steady_time latest_since_;
@@ -194,7 +191,7 @@ inline void cluster_clock::set_view(const std::string& self, const ring_view& vi
 inline auto cluster_clock::read(steady_time now) -> reading {
     const milliseconds wall = since_epoch(clock_.now());
     const milliseconds steady = since_epoch(now);
-    if (!known_.has_value()) return {.time = wall, .is_confirmed = is_on_its_own()};
+    if (!known_.has_value()) return {.time = wall, .is_confirmed = is_alone()};
     if (std::chrono::abs(wall - steady - known_->own) <= least_step)
         return {.time = wall - error(), .is_confirmed = true};
     return {.time = steady + known_->agreed, .is_confirmed = false};
@@ -209,8 +206,6 @@ void cluster_clock::probe(std::uint64_t route, channel via, steady_time now, Out
     if (is_new_doubt) doubted_since_ = now;
     const milliseconds pause = is_sure ? interval : patience;
     if (!is_new_doubt && asked_at_.has_value() && now - *asked_at_ < pause) return;
-    // Responses from before a step say nothing about it.
-    if (!is_new_doubt) end_round(now);
     votes_.clear();
     asked_at_ = now;
     for (std::size_t i = 0; i < std::min(peers_.size(), most_asked); ++i) {
@@ -233,29 +228,22 @@ inline clock_answer cluster_clock::respond(steady_time now) {
 }
 
 inline void cluster_clock::take(const std::string& from, std::uint64_t request,
-                                const clock_answer* answer, steady_time now) {
+                                const clock_answer& answer, steady_time now) {
     const milliseconds trip((number_at(now) - request) & number_mask);
     if (trip > longest_trip || !std::binary_search(peers_.begin(), peers_.end(), from)) return;
     const clock_offset own = since_epoch(clock_.now()) - since_epoch(now);
-    clock_votes::vote vote{.peer = from, .wall = std::nullopt, .agreed = std::nullopt};
-    if (answer != nullptr) {
-        const auto offset_of = [&](std::uint64_t time) {
-            return milliseconds(std::min(time, count_of(last_time))) + trip / 2 - since_epoch(now);
-        };
-        const clock_offset wall = offset_of(answer->wall);
-        // The peer may have read its clock at any moment of a slow trip, which is too vague to correct this clock.
-        if (trip > max_clock_skew && !clocks_agree(own, wall)) return;
-        vote.wall = wall;
-        if (answer->agreed.has_value()) vote.agreed = offset_of(*answer->agreed);
-    }
+    const auto offset_of = [&](std::uint64_t time) {
+        return milliseconds(std::min(time, count_of(last_time))) + trip / 2 - since_epoch(now);
+    };
+    clock_votes::vote vote{.peer = from, .wall = offset_of(answer.wall), .agreed = std::nullopt};
+    // The peer may have read its clock at any moment of a slow trip, which is too vague to correct this clock.
+    if (trip > max_clock_skew && !clocks_agree(own, vote.wall)) return;
+    if (answer.agreed.has_value()) vote.agreed = offset_of(*answer.agreed);
     votes_.add(std::move(vote));
     if (const auto decided = decide(own)) {
         known_ = decided;
         believed_ = decided->agreed;
-        has_old_peers_ = false;
         doubted_since_.reset();
-    } else if (votes_.size() >= std::min(peers_.size(), most_asked)) {
-        end_round(now);
     }
 }
 
@@ -269,13 +257,6 @@ inline auto cluster_clock::decide(clock_offset own) const -> std::optional<agree
     if (!time.has_value()) return std::nullopt;
     const bool is_provisional = known_.has_value() ? known_->is_provisional : has_one_owner_;
     return agreement{.own = own, .agreed = *time, .is_provisional = is_provisional};
-}
-
-/// Ends a round without a decision. Beside nodes of earlier releases, this node goes by its own clock as they do.
-inline void cluster_clock::end_round(steady_time now) {
-    if (votes_.abstentions() == 0 || is_confirmed(now)) return;
-    has_old_peers_ = true;
-    known_.reset();
 }
 
 inline auto cluster_clock::stamp(steady_time now, timestamp floor) -> std::optional<timestamp> {

@@ -40,8 +40,8 @@ expected<void, store_message_errc> basic_coordinator<Key, Value>::receive(const 
                                                                           const message& m,
                                                                           steady_time now,
                                                                           output& out) {
-    if (m.is_about_clocks()) {
-        clock_->take(from, m.request, m.told_time(), now);
+    if (const clock_answer* const time = m.told_time()) {
+        clock_->take(from, m.request, *time, now);
         resume_writes(now, out);
         return {};
     }

@@ -29,10 +29,10 @@ void basic_replica<Key, Value>::probe_clocks(steady_time now, output& out) {
 template <class Key, replicated_value Value>
 void basic_replica<Key, Value>::on_clock_message(const address& from, const message& m,
                                                  steady_time now, output& out) {
-    if (std::holds_alternative<fetch_request>(m.what))
-        return answer(from, m.request, clock_->respond(now), out);
+    const clock_answer* const time = m.told_time();
+    if (time == nullptr) return answer(from, m.request, clock_->respond(now), out);
     const bool awaited_time = clock_->awaits_time();
-    clock_->take(from, m.request, m.told_time(), now);
+    clock_->take(from, m.request, *time, now);
     // The store was judged by this node's own clock so far.
     if (awaited_time) review_store(now, out);
     resume_deferred(now, out);
