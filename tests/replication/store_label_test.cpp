@@ -415,20 +415,22 @@ TEST_CASE("a store without a label opens, whatever it has missed", "[store_label
     CHECK(s.get("a", "deleted") == "old");
 }
 
-TEST_CASE("peers of 0.3.0 let a cluster start that was off for long", "[store_label]") {
+TEST_CASE("a response without a report does not vouch for a store that was off for long",
+          "[store_label]") {
     labelled_map s;
     s.erase_key();
     s.power_off(hours(1));
     s.start("a");
     s.tick();
-    // To an earlier release, a report is a fetch of tokens that have no keys.
+    const std::string awaiting_reports = s.complaint("a");
     for (const labelled_map::letter& sent :
          s.take([](const auto& l) { return !l.what.is_about_clocks(); })) {
         REQUIRE(std::holds_alternative<replication::fetch_request>(sent.what.what));
         const replication::fetch_answer<std::string, test::text> nothing{.done = 3};
         s.deliver({sent.to, "a", {.request = sent.what.request, .ring = 1, .what = nothing}});
     }
-    CHECK(s.complaint("a").find("until it has compared its ranges") != std::string::npos);
+    CHECK_FALSE(awaiting_reports.empty());
+    CHECK(s.complaint("a") == awaiting_reports);
 }
 
 TEST_CASE("a node refuses the store of another cluster, and leaves it as it is", "[store_label]") {

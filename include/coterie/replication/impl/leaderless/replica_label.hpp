@@ -67,7 +67,7 @@ void basic_replica<Key, Value>::review_store_if_due(steady_time now, output& out
     if (due.has_value() && now >= *due) review_store(now, out);
 }
 
-/// A report travels as a fetch of three tokens, so that earlier releases respond to it.
+/// A report travels as a fetch of three tokens.
 template <class Key, replicated_value Value>
 void basic_replica<Key, Value>::send_report(const std::string& to, std::uint64_t request,
                                             output& out) {
@@ -77,7 +77,7 @@ void basic_replica<Key, Value>::send_report(const std::string& to, std::uint64_t
            out);
 }
 
-/// Returns: whether the message was a report, or the response of an earlier release to one.
+/// Returns: whether the message has the request number of a report.
 template <class Key, replicated_value Value>
 bool basic_replica<Key, Value>::take_report(const address& from, const message& m, steady_time now,
                                             output& out) {
@@ -85,15 +85,13 @@ bool basic_replica<Key, Value>::take_report(const address& from, const message& 
     if (label_.standing() == standing::unread || label_.standing() == standing::of_other_cluster)
         return true;
     const auto* const fetch = std::get_if<fetch_request>(&m.what);
-    const bool has_report = fetch != nullptr && fetch->tokens.size() >= 3;
-    detail::label_report report;
-    if (has_report) {
-        report = {.purgeable = causality::hybrid_timestamp::from_word(fetch->tokens[0]),
-                  .repaired = causality::hybrid_timestamp::from_word(fetch->tokens[1]),
-                  .is_catching_up = fetch->tokens[2] != 0};
-    }
+    if (fetch == nullptr || fetch->tokens.size() < 3) return true;
+    const detail::label_report report{
+        .purgeable = causality::hybrid_timestamp::from_word(fetch->tokens[0]),
+        .repaired = causality::hybrid_timestamp::from_word(fetch->tokens[1]),
+        .is_catching_up = fetch->tokens[2] != 0};
     label_.take_report(from, report, now);
-    if (has_report && m.request == report_request) send_report(from, report_response, out);
+    if (m.request == report_request) send_report(from, report_response, out);
     judge_store(now);
     return true;
 }
