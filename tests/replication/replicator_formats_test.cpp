@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: BSL-1.0
 
-// The bytes that a replicator stores and sends, and how it works with those of 0.3.0.
+// The bytes that a replicator stores and sends, and how it refuses a running one of 0.3.0.
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <fstream>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include <coterie/causality/replica_id.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/host_traits.hpp>
 #include <coterie/core/wire.hpp>
-#include <coterie/crdt/anti_entropy.hpp>
+#include <coterie/crdt/anti_entropy_status.hpp>
 #include <coterie/replication/detail/replicator/shared_state.hpp>
 #include <coterie/replication/replicator.hpp>
 
@@ -33,8 +33,8 @@ using shared_shop = replication::detail::shared_state<shop>;
 
 /// A replicator without a host, whose records are durable at once.
 struct driven_shop {
-    explicit driven_shop(const char* name) {
-        replica.run_on({.boot = 9, .node = name, .has_storage = true});
+    explicit driven_shop(const char* name, std::uint64_t boot = 9) {
+        replica.run_on({.boot = boot, .node = name, .has_storage = true});
     }
 
     shop_protocol::output step(steady_time now) {
@@ -91,43 +91,34 @@ TEST_CASE("the records and messages of a replicator have these bytes, for ever")
     }
 }
 
-TEST_CASE("a replicator keeps the counts and the quota of an older peer") {
+TEST_CASE("a replicator refuses a peer of 0.3.0, and takes its counts after its upgrade") {
     driven_shop a("a");
-    load_golden_shop("replicator_golden.txt", a.replica);
-    const causality::replica_id earlier{a.replica.own_id().id, 7};
-    shared_shop at_peer;
-    REQUIRE(at_peer.value.seats.increment(earlier, 100));
-    REQUIRE(a.replica.replay(3, {encode(std::pair(false, at_peer))}));
-    REQUIRE(at_peer.value.seats.decrement(earlier, 30));
-
-    // Version 1 is anti-entropy, and a report on request.
-    using exchange = crdt::anti_entropy<shared_shop, std::string>;
-    exchange peer(5, {"a"}, at_peer);
-    exchange::output from_peer;
-    shop_protocol::message report{.report = {{.session = 5, .confirmed = {}}}};
     a.replica.start({}, a.out);
-    // Such a peer tells neither its type nor whether it has a disk, and counts as a replica.
     REQUIRE(a.replica.update(test::view_pages(10), {.replicas = 2}, {}, a.out));
+
+    // Such a peer sends deltas without a header, and reports that announce no version.
+    shared_shop at_peer;
+    REQUIRE(at_peer.value.seats.increment({7, 7}, 100));
+    const shop_protocol::message delta{.exchange = {{.session = 5, .up_to = 1, .delta = at_peer}}};
+    const shop_protocol::message report{.report = {{.session = 5, .confirmed = {{9, 100}}}}};
+    for (const shop_protocol::message& m : {delta, report})
+        CHECK(a.replica.receive("b", m, {}, a.out).error() == crdt::anti_entropy_errc::old_release);
+    CHECK(a.replica.status().exchange.refused_old_release == 2);
+    CHECK(a.replica.state().seats.value() == 0);
     CHECK(a.replica.status().waiting == 1);
+    CHECK_FALSE(a.replica.status().is_caught_up);
+
+    driven_shop b("b", 10);
+    load_golden_shop("replicator_golden.txt", b.replica);
+    b.replica.start({}, b.out);
     for (steady_time now; now < steady_time(std::chrono::seconds(2));
          now += std::chrono::milliseconds(10)) {
-        for (const auto& sent : a.step(now).messages) {
-            const shop_protocol::message& m = sent.message;
-            REQUIRE_FALSE(m.header.has_value());
-            if (m.is_request()) REQUIRE(a.replica.receive("b", report, now, a.out));
-            if (!m.exchange.has_value()) continue;
-            const exchange::message inner = *m.exchange;
-            REQUIRE(peer.receive("a", inner, now, from_peer));
-            if (inner.receiver != 0)
-                report.report = {.session = 5, .confirmed = {{inner.receiver, inner.up_to}}};
-        }
-        peer.tick(now, from_peer);
-        for (const auto& sent : std::exchange(from_peer, {}).messages)
-            REQUIRE(a.replica.receive("b", {.exchange = sent.message}, now, a.out));
+        for (const auto& sent : a.step(now).messages)
+            REQUIRE(b.replica.receive("a", sent.message, now, b.out));
+        for (const auto& sent : b.step(now).messages)
+            REQUIRE(a.replica.receive("b", sent.message, now, a.out));
     }
     CHECK(a.replica.status().is_caught_up);
     CHECK(a.replica.status().waiting == 0);
-    CHECK(peer.state().value.views.find_or_default(0).value() == 13);
-    CHECK(peer.state().value.seats.quota(a.replica.own_id()) == 70);
-    CHECK(peer.state().handoffs.starts.empty());
+    CHECK(a.replica.state().views.find_or_default(0).value() == 10 + 3);
 }

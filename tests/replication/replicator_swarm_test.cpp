@@ -122,7 +122,9 @@ private:
     void operate(unsigned n) {
         if (!is_up(n)) return;
         compare(cluster_.state(n));
-        if (cluster_.status(n).exchange.refused_other_type > 0) count("updates after a refusal");
+        const auto exchanged = cluster_.status(n).exchange;
+        REQUIRE(exchanged.refused_old_release == 0);
+        if (exchanged.refused_other_type > 0) count("updates after a refusal");
         const int key = static_cast<int>(below(shop_model::keys));
         const bool is_removable = key >= shop_model::first_removable;
         kind what = below(2) == 0 ? kind::count : static_cast<kind>(below(4));

@@ -28,6 +28,9 @@ enum class anti_entropy_errc : std::uint8_t {
     undecodable_parts,
     /// The sender replicates another type of value under this name. To do: give each type a name of its own.
     other_type,
+    /// The sender is a replicator of coterie 0.3.0, which tells neither its type nor whether it has a disk. To do: upgrade
+    /// that node.
+    old_release,
 };
 
 [[nodiscard]] constexpr const char* describe(anti_entropy_errc code) noexcept {
@@ -39,6 +42,7 @@ enum class anti_entropy_errc : std::uint8_t {
         case anti_entropy_errc::too_large: return "state is larger than max_state_bytes";
         case anti_entropy_errc::undecodable_parts: return "parts of a delta do not decode";
         case anti_entropy_errc::other_type: return "peer has another type of value";
+        case anti_entropy_errc::old_release: return "peer runs coterie 0.3.0; upgrade it";
     }
     return "unknown anti-entropy error";
 }
@@ -62,9 +66,10 @@ struct anti_entropy_status {
     /// peers that respond but take no delta, as when their type lacks a field that is set here
     /// (large retransmissions to them back off to 256 intervals)
     std::uint64_t peers_refusing = 0;
-    std::uint64_t refused_other_type = 0;  ///< messages of peers that have another type of value
+    std::uint64_t refused_other_type = 0;   ///< messages of peers that have another type of value
+    std::uint64_t refused_old_release = 0;  ///< messages of replicators of coterie 0.3.0
 
-    /// Appends a line of name=value pairs. The last four are left out while they are 0.
+    /// Appends a line of name=value pairs. The last five are left out while they are 0.
     void append_to(std::string& out) const;
 
     friend bool operator==(const anti_entropy_status&, const anti_entropy_status&) = default;
@@ -80,6 +85,7 @@ inline void anti_entropy_status::append_to(std::string& out) const {
     if (refused_parts != 0) append_field(out, "refused_parts", refused_parts);
     if (peers_refusing != 0) append_field(out, "peers_refusing", peers_refusing);
     if (refused_other_type != 0) append_field(out, "refused_other_type", refused_other_type);
+    if (refused_old_release != 0) append_field(out, "refused_old_release", refused_old_release);
 }
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt

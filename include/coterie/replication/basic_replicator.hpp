@@ -102,7 +102,7 @@ public:
     /// Returns how many ready replicas, with this one, the value includes as of a round.
     [[nodiscard]] std::size_t replicas_read(std::uint64_t round) const;
 
-    /// Returns the replica id of this node or of a peer. It is unknown until the peer has responded, and for one of 0.3.0.
+    /// Returns the replica id of this node or of a peer. It is unknown until the peer has responded.
     [[nodiscard]] std::optional<causality::replica_id> id_of(const std::string& name) const;
     /// Returns the nodes that hold quota of a counter in the value, sorted by name. A node that does not respond, and that a
     /// claim would wait for, is listed even without quota.

@@ -67,7 +67,7 @@ public:
 
     /// Makes the update `change(state, me, peer)` with the replica id of a peer, for `bounded_counter::transfer`.
     ///
-    /// Errors: those of `update`; failed, with a reason, if the node is no peer, has not responded yet, or runs 0.3.0.
+    /// Errors: those of `update`; failed, with a reason, if the node is no peer, or has not responded yet.
     template <class Change, class Token>
     auto transfer_quota(std::string peer, Change change, saturated_nanoseconds timeout,
                         Token&& token) const {

@@ -25,7 +25,7 @@ struct replicator_event {
 struct quota_holder {
     std::string node;  ///< empty if its name is unknown, as that of a former node of 0.3.0
     std::uint64_t quota = 0;
-    /// True if the quota is with the latest known start of this node or of a peer that responds, and does not run 0.3.0.
+    /// True if the quota is with the latest known start of this node or of a peer that responds.
     bool is_usable = false;
 
     friend bool operator==(const quota_holder&, const quota_holder&) = default;

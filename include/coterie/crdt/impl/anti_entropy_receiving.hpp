@@ -70,6 +70,7 @@ unexpected<anti_entropy_errc> delta_exchange<Peer, Output>::refuse(error cause) 
         case error::too_large:
         case error::undecodable_parts: ++counts_.refused_parts; break;
         case error::other_type: ++counts_.refused_other_type; break;
+        case error::old_release: ++counts_.refused_old_release; break;
     }
     return unexpected(cause);
 }

@@ -112,10 +112,6 @@ template <class Peer, class Output>
 template <class Delta>
 void delta_exchange<Peer, Output>::send(Peer& p, Delta&& delta, std::uint64_t since,
                                         steady_time now, Output& out) {
-    if constexpr (Peer::is_managed) {
-        if (!p.reads(delta))
-            return send(p, p.readable(std::forward<Delta>(delta)), since, now, out);
-    }
     if (!p.is_answer_due()) p.ask_at = after_interval(now);
     p.offered = p.sent = next_;
     if (must_go_in_parts(p, delta, since, out)) return;

@@ -62,7 +62,7 @@ public:
     void set_incarnation(std::uint64_t incarnation) noexcept { own_.incarnation = incarnation; }
     void decline_handoffs() noexcept { own_.declines_handoff = true; }
     void keep_in_memory() noexcept { own_.is_in_memory = true; }
-    /// From now on a peer in memory is no replica. One of 0.3.0 does not tell where it keeps the value, and stays one.
+    /// From now on a peer in memory is no replica.
     void count_only_disks() noexcept { counts_memory_ = false; }
 
     /// Returns the state. Whoever changes it after the start must `publish` the delta.
@@ -129,10 +129,6 @@ public:
     /// The same, for the nodes that are replicas.
     [[nodiscard]] bool was_replicated(std::uint64_t position) const noexcept {
         return most_confirmed_by_replica_ >= position;
-    }
-    /// The same, for the nodes that store the ledger.
-    [[nodiscard]] bool was_ledger_confirmed(std::uint64_t position) const noexcept {
-        return most_confirmed_with_ledger_ >= position;
     }
 
     /// Asks each peer for all that it has now. Returns: the round that its `synced` reaches when that has arrived.
@@ -234,7 +230,6 @@ private:
     std::uint64_t version_ = 1;  // counts the changes of the value
     std::uint64_t most_confirmed_ = 0;
     std::uint64_t most_confirmed_by_replica_ = 0;
-    std::uint64_t most_confirmed_with_ledger_ = 0;
     bool counts_memory_ = true;
 
     std::chrono::nanoseconds relay_delay_;

@@ -16,6 +16,7 @@
 #include <coterie/core/versioned_codec.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/anti_entropy_message.hpp>
+#include <coterie/crdt/detail/delta_exchange.hpp>
 #include <coterie/crdt/lattice.hpp>
 #include <coterie/replication/detail/replicator/shared_state.hpp>
 #include <coterie/replication/detail/replicator/state_summary.hpp>
@@ -31,7 +32,7 @@ struct progress_report {
     /// Each peer has all deltas before this number. It is 0 while the peer lacks the writer's whole state.
     std::map<std::uint64_t, std::uint64_t> confirmed;
 
-    /// Since 0.4.0 the writer lists its own session too, with its newest version. 0.3.0 never reads that entry.
+    /// The writer lists its own session too, with its newest version.
     [[nodiscard]] bool announces_version_2() const { return confirmed.contains(session); }
 
     friend bool operator==(const progress_report&, const progress_report&) = default;
@@ -90,6 +91,12 @@ struct mesh_message {
 
     [[nodiscard]] bool is_request() const noexcept {
         return !exchange.has_value() && !report.has_value() && !header.has_value();
+    }
+    /// A later release announces version 2 in each report, and sends no delta without a header.
+    [[nodiscard]] bool is_of_0_3_0() const {
+        if (report.has_value() && !report->announces_version_2()) return true;
+        return !header.has_value() && exchange.has_value() &&
+               crdt::detail::carries_delta(*exchange);
     }
 
     friend bool operator==(const mesh_message&, const mesh_message&) = default;

@@ -16,16 +16,11 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
-enum class peer_version : std::uint8_t {
-    unknown,
-    first,
-    second
-};
-
 /// What holds only until the peer starts again.
 struct peer_start {
     std::uint64_t number = 0;  // counts the starts in the order in which this node has met them
-    peer_version speaks = peer_version::unknown;
+    bool reads_headers =
+        false;  // It has announced version 2, by a report or by a header of its own.
     std::optional<progress_report> report;
     link_header heard;  // Its number is 0 until one has arrived.
     link_header told;
@@ -52,13 +47,6 @@ struct peer_link : crdt::detail::sync_peer<shared_state<State>, std::string> {
     bool has_left = false;
 
     void forget_start() { start = {}; }
-    [[nodiscard]] bool reads(const shared& delta) const noexcept {
-        return start.speaks == peer_version::second || delta.handoffs.starts.empty();
-    }
-    [[nodiscard]] static shared readable(shared delta) {
-        delta.handoffs = {};
-        return delta;
-    }
 
     /// Returns the number before which the peer has all deltas.
     [[nodiscard]] std::uint64_t position() const noexcept {

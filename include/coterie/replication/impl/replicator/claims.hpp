@@ -181,8 +181,6 @@ std::optional<std::string> replicator<State>::reclaim_quota(const std::string& n
         if (!mesh_.is_present(peer) || peer.seems_down()) continue;
         // Only a response shows that the start of a peer is running, and must be spared.
         if (peer.start.synced.round < round) return "waits for " + peer.at;
-        // A peer of 0.3.0 has no rounds, and may hold back a decrement of that node.
-        if (!peer.has_id()) return "waits for the upgrade of " + peer.at;
     }
     if (!has_data_) {
         const std::string source = mesh_.find_awaited();

@@ -198,13 +198,13 @@ std::string replicator<State>::hand_off(const stop_progress& stop, steady_time n
     if (may_wait) awaited = favourite->at + " has not acknowledged the handoff";
     if (stop_.strands_quota) awaited = "no peer that stays has taken the quota";
     if (stop_.handoff_position > 0)
-        return mesh_.was_ledger_confirmed(stop_.handoff_position) ? "" : awaited;
+        return mesh_.was_confirmed(stop_.handoff_position) ? "" : awaited;
 
     // An heir has responded after this stop began and before its own, so no two starts name each other.
     const link* const heir = choose_heir(stop_.position);
     if (may_wait && heir != favourite) return awaited;
     if (heir == nullptr && (stop_.strands_quota || !stop.is_leaving)) return awaited;
-    if (!mesh_.was_ledger_confirmed(stop_.position)) return awaited;
+    if (!mesh_.was_confirmed(stop_.position)) return awaited;
 
     detail::ledger entries;
     detail::start_record& own = entries.starts[header_.start];

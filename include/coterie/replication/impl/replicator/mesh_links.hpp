@@ -102,15 +102,12 @@ template <crdt::delta_lattice State>
 std::string delta_mesh<State>::describe_holders(std::uint64_t position) const {
     std::size_t on_disk = 0;
     std::size_t in_memory = 0;
-    std::size_t unknown = 0;
     for (const link& p : links()) {
         if (p.has_left || p.position() < position) continue;
-        std::size_t& known = p.start.heard.is_in_memory ? in_memory : on_disk;
-        ++(p.has_id() ? known : unknown);
+        ++(p.start.heard.is_in_memory ? in_memory : on_disk);
     }
     return "peers that have the update: " + std::to_string(on_disk) + " on disk, " +
-           std::to_string(in_memory) + " in memory" +
-           (unknown == 0 ? "" : ", " + std::to_string(unknown) + " of 0.3.0");
+           std::to_string(in_memory) + " in memory";
 }
 
 template <crdt::delta_lattice State>
@@ -139,6 +136,7 @@ expected<void, crdt::anti_entropy_errc> delta_mesh<State>::receive(const std::st
         send_report(*sender, progress(), out);
         return {};
     }
+    if (m.is_of_0_3_0()) return exchange_.refuse(crdt::anti_entropy_errc::old_release);
     if (m.header.has_value() && !take_header(*sender, *m.header, now))
         return exchange_.refuse(crdt::anti_entropy_errc::other_type);
     if (m.report.has_value()) take_report(*sender, *m.report, now);
@@ -175,9 +173,6 @@ expected<void, crdt::anti_entropy_errc> delta_mesh<State>::take_exchange(
     most_confirmed_ = std::max(most_confirmed_, from.position());
     if (counts_as_replica(from))
         most_confirmed_by_replica_ = std::max(most_confirmed_by_replica_, from.position());
-    if (from.start.speaks == peer_version::second)
-        most_confirmed_with_ledger_ = std::max(most_confirmed_with_ledger_, from.position());
-    // A node of 0.3.0 waits for this report, to know that it has caught up.
     if (lacked_state && !from.lacks_state()) send_report(from, progress(), out);
     review_at_ = std::min(review_at_, exchange_.after_interval(now));
     return taken;
@@ -188,7 +183,7 @@ template <crdt::delta_lattice State>
 bool delta_mesh<State>::take_header(link& from, const link_header& header, steady_time now) {
     exchange_.hear_of(from, header.session, now);
     peer_start& start = from.start;
-    start.speaks = peer_version::second;
+    start.reads_headers = true;
     reader type(header.type);
     if (!header.type.empty() && !crdt::detail::reads_signature_of<State>(type)) return false;
     if (header.number <= start.heard.number) return true;
@@ -202,11 +197,7 @@ template <crdt::delta_lattice State>
 void delta_mesh<State>::take_report(link& from, const progress_report& report, steady_time now) {
     exchange_.hear_of(from, report.session, now);
     from.start.report = report;
-    from.start.speaks = report.announces_version_2() ? peer_version::second : peer_version::first;
-    const auto own = report.confirmed.find(exchange_.session());
-    // Version 1 has no rounds, so the state that the peer has sent to this session stands for all of them.
-    if (!report.announces_version_2() && own != report.confirmed.end() && own->second > 0)
-        from.start.synced = {.round = ~std::uint64_t{0}, .level = data_level::almost_complete};
+    from.start.reads_headers = true;
 }
 
 template <crdt::delta_lattice State>
@@ -253,9 +244,7 @@ steady_time delta_mesh<State>::time_to_talk(const link& to) const noexcept {
     const peer_start& start = to.start;
     if (start.is_reply_due) return at_once;
     if (to.has_left) return never;
-    if (start.speaks == peer_version::first && to.offer != 0) return at_once;
-    if (start.speaks != peer_version::second)
-        return start.synced.round == 0 ? start.retry_at : never;
+    if (!start.reads_headers) return start.retry_at;
     if (is_round_due(to) || start.heard.round > start.given.round || header_for(to) != start.told)
         return at_once;
 
@@ -267,12 +256,10 @@ steady_time delta_mesh<State>::time_to_talk(const link& to) const noexcept {
 template <crdt::delta_lattice State>
 void delta_mesh<State>::talk(link& to, steady_time now, output& out) {
     peer_start& start = to.start;
-    if (start.speaks == peer_version::first) send_state(to, {}, now, out);
     const bool is_reply = std::exchange(start.is_reply_due, false);
     if (now >= start.retry_at) ++start.retries;
     if (!is_reply) start.retry_at = exchange_.after_interval(now);
-    if (start.speaks != peer_version::second)
-        return out.messages.push_back({.to = to.at, .message = {}});
+    if (!start.reads_headers) return out.messages.push_back({.to = to.at, .message = {}});
 
     const bool is_news = header_for(to) != start.told;
     start.told = header_for(to);
@@ -286,7 +273,7 @@ template <crdt::delta_lattice State>
 void delta_mesh<State>::add_headers(output& out) {
     for (auto& m : out.messages) {
         const link& to = *exchange_.find(m.to);
-        if (to.start.speaks != peer_version::second || m.message.report.has_value()) continue;
+        if (!to.start.reads_headers || m.message.report.has_value()) continue;
         link_header header = header_for(to);
         header.number = ++last_header_;
         header.wants_reply = m.message.header.value_or(header).wants_reply;

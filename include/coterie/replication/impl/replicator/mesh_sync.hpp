@@ -83,7 +83,7 @@ bool delta_mesh<State>::is_round_due(const link& with) const noexcept {
 template <crdt::delta_lattice State>
 void delta_mesh<State>::advance_rounds(link& with, steady_time now) {
     peer_start& start = with.start;
-    if (start.speaks != peer_version::second || with.has_left) return;
+    if (!start.reads_headers || with.has_left) return;
     if (is_round_due(with)) start.round = ++last_round_;
     if (start.heard.round <= start.given.round) return;
     relay_to(with, steady_time::max(), now);
