@@ -154,7 +154,7 @@ public:
     name_list others;
 };
 
-/// A node that keeps what a host sends it as datagrams, and responds to nothing by itself, as 0.2.0 does to a lookup.
+/// A node that keeps what a host sends it as datagrams, and responds to nothing by itself.
 class silent_peer {
 public:
     silent_peer(asio::io_context& io, const std::string& name, const std::string& host_address)
@@ -401,20 +401,6 @@ TEST_CASE("a host stops asking for a member that nobody knows") {
     test::run_for(cluster.io, milliseconds(500));
     const address_message for_c{.is_response = false, .nodes = {{.peer = "c", .address = {}}}};
     CHECK(b.requests == std::vector(8, for_c));
-}
-
-TEST_CASE("a peer that never responds, as one of 0.2.0, gets few of the requests") {
-    asio::io_context io;
-    test::node a(io, {.name = "a", .reconnect = {.base = milliseconds(1), .cap = milliseconds(2)}});
-    silent_peer current(io, "current", a.host->address());
-    silent_peer earlier(io, "earlier", a.host->address());
-    (void)current.ask(io, "nobody");
-    REQUIRE(test::run_until(io, [&] {
-        a.send("nobody", "hello");
-        return current.requests.size() >= 16;
-    }));
-    CHECK(earlier.requests.size() >= 2);
-    CHECK(earlier.requests.size() <= 8);
 }
 
 TEST_CASE("a host ignores addresses that it has not asked for, and those of configured peers") {

@@ -36,7 +36,6 @@
 #include <coterie/adapt/packet_seal.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/protocol.hpp>
-#include <coterie/retry/backoff.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
@@ -99,8 +98,6 @@ public:
 
     /// Takes note of a new or restarted peer. It may know what nobody knew so far.
     void meet(peer_type& p) {
-        p.has_answered_lookup = false;
-        p.unanswered_lookups.succeed();
         lookups_.erase(p.name);
         save(p.name, p.told);
         for (auto& [name, l] : lookups_) {
@@ -115,7 +112,6 @@ public:
     bool receive(peer_type& from, std::span<const std::byte> packet) {
         const auto m = address_message::from_packet(packet);
         if (!m.has_value()) return false;
-        from.has_answered_lookup = true;
         if (m->is_response) {
             for (const peer_address& node : m->nodes) try_address(node);
         } else {
@@ -147,11 +143,6 @@ private:
     static constexpr std::chrono::milliseconds shortest_round{50};
     // So many peers get each request.
     static constexpr std::size_t fanout = 5;
-    // Releases up to 0.2.0 never respond, and log a warning for a request. After the first few, such a peer is asked ever
-    // more rarely.
-    static constexpr std::size_t requests_before_pause = 2;
-    static constexpr retry::exponential_backoff<> pause_for_silent_peer{
-        .base = std::chrono::seconds(1), .cap = std::chrono::hours(1), .multiplier = 4};
 
     // --- what is wanted ---
 
@@ -234,28 +225,18 @@ private:
         std::vector<peer_type*> unlinked;
         for (auto& [name, p] : net_.peers()) {
             if (is_linked(p)) {
-                if (may_ask(p, now)) linked.push_back(&p);
+                linked.push_back(&p);
             } else if (!p.configured.empty() || (members_.contains(name) && has_address(name))) {
                 unlinked.push_back(&p);
             }
         }
-        for (peer_type* p : choose(linked)) {
-            if (!p->has_answered_lookup)
-                p->unanswered_lookups.begin(pause_for_silent_peer, net_.random(), now);
-            send(*p, request);
-        }
+        for (peer_type* p : choose(linked)) send(*p, request);
         if (!is_repeated && !linked.empty()) return;
         for (const peer_type* p : choose(unlinked)) greet(p->address(0));
     }
 
     static bool is_linked(const peer_type& p) noexcept {
         return p.stream != nullptr || p.datagrams != nullptr;
-    }
-
-    static bool may_ask(const peer_type& p, steady_time now) noexcept {
-        const attempts& unanswered = p.unanswered_lookups;
-        return p.has_answered_lookup || unanswered.count < requests_before_pause ||
-               now >= unanswered.next;
     }
 
     std::vector<peer_type*> choose(const std::vector<peer_type*>& among) {

@@ -79,10 +79,6 @@ struct peer {
     bool is_full = false;
     attempts dialing;
 
-    // Requests for addresses to this life of the peer: see address_lookup.hpp.
-    attempts unanswered_lookups;
-    bool has_answered_lookup = false;
-
     /// Whether it has ignored two greetings by UDP while it was alive.
     [[nodiscard]] bool is_without_udp() const noexcept { return signs_of_life > 2; }
     /// Whether there is no reason to remember it.
