@@ -155,7 +155,7 @@ TEST_CASE("a raise trusts no report from before the call") {
     };
     CHECK(versions() == "a1b1c1");
     c.crash("c");
-    CHECK(c.raise("a") == "timed out: c is down, or runs coterie 0.3.0 or earlier (not applied)");
+    CHECK(c.raise("a") == "timed out: c does not respond (not applied)");
     CHECK(versions() == "a1b1c?");
     c.roll(false, {"c"});
     CHECK(c.raise("a") == "a member does not support this version: c has version 0 (not applied)");

@@ -41,7 +41,7 @@ public:
     /// comes when the change is committed, joint consensus has ended, and each new voter has caught up and counts.
     ///
     /// Any member may call it. Causes: bad_change; no_quorum; removed; not_leader or lost if the leader has changed
-    /// meanwhile; not_leader also if this node is no member yet, or follows a leader of 0.3.0 or earlier; other_cluster for
+    /// meanwhile; not_leader also if this node is no member yet; other_cluster for
     /// an added node; lost_disk for a voter that is added without being removed first.
     template <class Token>
     auto change_members(std::vector<member_change> changes, saturated_nanoseconds timeout,

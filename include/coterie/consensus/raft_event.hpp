@@ -187,7 +187,7 @@ struct follower_status {
 /// What a member has said of its versions. Both are 0 unless it has responded.
 struct member_version {
     std::string node;
-    /// False if it is down, has stopped as too old, or runs coterie 0.3.0 or earlier.
+    /// False if it is down, or has stopped as too old.
     bool has_responded = false;
     std::uint32_t machine_version = 0;  ///< the highest version that its program supports
     std::uint32_t cluster_version = 0;  ///< the version that it has applied

@@ -130,7 +130,7 @@ public:
         if (!has_begun()) {
             for (const member_version& member : survey_.poll(raft, now, out)) {
                 if (!member.has_responded)
-                    awaited_ = member.node + " is down, or runs coterie 0.3.0 or earlier";
+                    awaited_ = member.node + " does not respond";
                 else if (member.machine_version < version_)
                     return not_applied(
                         call_errc::failed, raft_errc::old_member,
