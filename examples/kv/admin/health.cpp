@@ -48,8 +48,7 @@ health check_reads(const node_view& node, const std::string& password) {
 /// The host knows its protocols and its disk. The read after it also meets the rules of kv, such as --r.
 health check_readiness(const node_view& node, const std::string& password) {
     const auto said = ask_node(node.clients, password, {"KV", "READY"}, ready_limit + probe_limit);
-    // A node of release 0.3.0 does not know the command.
-    if (said.has_value() || said.error().starts_with("ERR ")) return check_reads(node, password);
+    if (said.has_value()) return check_reads(node, password);
     std::string cause = said.error();
     if (cause.starts_with(not_ready)) cause.erase(0, not_ready.size());
     return std::unexpected(cause);

@@ -35,8 +35,6 @@ namespace kv {
 
 /// Returns the error reply of a node as a line for the operator.
 [[nodiscard]] inline std::string explain_refusal(const node_view& node, const std::string& error) {
-    if (error.starts_with("ERR expected KV STATUS"))
-        return node.name + ": its release lacks this command; upgrade it";
     for (const std::string_view kind : {"ERR ", "TRYAGAIN "})
         if (error.starts_with(kind)) return node.name + ": " + error.substr(kind.size());
     return node.name + ": " + error;

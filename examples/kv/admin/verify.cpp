@@ -60,7 +60,7 @@ std::string explain_missing(const name_list& missing, const cluster_address& clu
         else if (node == nullptr || !node->silence.empty())
             text += "; " + name + " does not respond: see kv status and its log";
         else
-            text += "; " + name + " runs, but is behind or of a release without kv verify";
+            text += "; " + name + " runs, but is behind";
     }
     return text;
 }
