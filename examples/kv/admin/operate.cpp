@@ -167,13 +167,10 @@ enum class member_order : std::uint8_t {
     transfer
 };
 
-/// Whether a node knows that the vote of `name` counts, for the keys and for the coordination store. A node of the
-/// release ec43dc4 names only the voters.
+/// Whether a node knows that the vote of `name` counts, for the keys and for the coordination store.
 bool counts_at(const node_view& node, const std::string& name) {
-    const bool says = node.fields.contains("counted");
-    return has_name(split_names(node.text(says ? "counted" : "voters")), name) &&
-           has_name(split_names(node.text(says ? "coordination_counted" : "coordination_voters")),
-                    name);
+    return has_name(split_names(node.text("counted")), name) &&
+           has_name(split_names(node.text("coordination_counted")), name);
 }
 
 /// What the cluster says once the order has been carried out; empty until then.

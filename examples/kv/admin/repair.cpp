@@ -67,8 +67,7 @@ std::expected<repair_state, std::string> look_at_repair(const cluster_address& c
         const bool awaits = std::ranges::any_of(split_names(node->text("awaits")),
                                                 [&](const auto& n) { return !silent.contains(n); });
         const bool works = awaits || node->number("to_verify") > 0;
-        if (works || (node->number("to_compare") > 0 && !node->fields.contains("awaits")))
-            s.busy.push_back(name);
+        if (works) s.busy.push_back(name);
         if (!node->fields.contains("awaits")) s.old.push_back(name);
         if (node->number("store_refused") > 0) s.refusing.push_back(name);
         if (node->number("blocked") > 0) s.blocked.push_back(name);
