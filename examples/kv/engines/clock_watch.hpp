@@ -8,7 +8,7 @@
 // expire, and a clock is wrong if it is too far from the median.
 //
 // The clock probes of a replicated map cannot replace these. The engine raft has no map, and a map does not report its
-// agreed time, which expiry needs. A node of 0.3.0 also gets its cluster time only from the responses of this protocol.
+// agreed time, which expiry needs.
 
 #include <chrono>
 #include <cstddef>
