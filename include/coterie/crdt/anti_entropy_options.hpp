@@ -5,7 +5,6 @@
 
 #include <chrono>
 #include <cstddef>
-#include <cstdint>
 
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/platform.hpp>

@@ -14,7 +14,8 @@ namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 template <class Owner>
 struct refused_copy {
-    refused_copy() = default;
+    // NOLINTNEXTLINE(modernize-use-equals-default): clang would call a trivial member unused
+    constexpr refused_copy() noexcept {}
     // It is not constexpr, or a compiler could instantiate it for a copy that is only considered.
     refused_copy(const refused_copy& /*other*/) noexcept {
         static_assert(std::is_void_v<Owner>,

@@ -10,7 +10,6 @@
 #include <string>
 
 #include <coterie/core/detail/paxos.hpp>
-#include <coterie/core/expected.hpp>
 #include <coterie/core/fields.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/placement/hash_ring.hpp>
