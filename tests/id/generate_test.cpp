@@ -90,7 +90,7 @@ TEST_CASE("a version 4 is version 4, and the rest of it is chance") {
 TEST_CASE("a child of fork has nothing of its parent's") {
     check_fork<ulid>(id::generate_ulid);
     check_fork<uuid>(id::generate_uuid_v7);
-    check_fork<uuid>(id::generate_uuid_v4);
+    check_fork<uuid>([] { return id::generate_uuid_v4(); });
 }
 
 TEMPLATE_TEST_CASE("ids in one line go on after a clock that was ahead is corrected", "",
