@@ -44,6 +44,8 @@ def main() -> int:
     arguments = parser.parse_args()
     command = [arguments.compiler, *arguments.flags, f"-isystem{headers.INCLUDE}", "-DCOTERIE_MUST_FAIL",
                "-fsyntax-only"]
+    if "clang" in arguments.compiler:
+        command.append("-ferror-limit=0")  # It would stop after 20.
 
     sources = sorted(arguments.folder.glob("*.cpp"))
     problems = [problem for source in sources for problem in problems_of(source, command)]

@@ -101,6 +101,8 @@ constexpr chapter chapters[] = {
      .page = "docs/causality.md"},
 };
 
+constexpr std::size_t number_of_partition = 10;
+
 constexpr std::size_t screen_width = 80;
 constexpr std::size_t label_width = 9;
 
