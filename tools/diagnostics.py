@@ -3,8 +3,9 @@
 """Checks what the compiler says about tests/diagnostics/*.cpp.
 
 A line that ends in `// warning: TEXT` must get a warning with that text, and no other line may get one. Each
-`// error: TEXT`, under `#if COTERIE_MUST_FAIL`, stands for exactly one error. The library is a system header here, as
-it is after find_package, so only a warning at the user's own line counts.
+`// error: TEXT`, under `#if COTERIE_MUST_FAIL`, stands for exactly one error. Its text may also be in a line of the
+library that the error quotes. The library is a system header here, as it is after find_package, so only a warning at
+the user's own line counts.
 """
 
 import argparse
@@ -16,10 +17,21 @@ import sys
 import headers
 
 
+def diagnostics_in(output: str) -> list[str]:
+    """Each warning and error, with the source lines that follow it. A line with an expectation would match itself."""
+    found: list[str] = []
+    for line in output.splitlines():
+        if re.search(r"^\S.*: (warning|(fatal )?error): ", line):
+            found.append(line)
+        elif found and re.match(r" +\d+ \| ", line) and not re.search(r"// (warning|error): ", line):
+            found[-1] += f"\n{line}"
+    return found
+
+
 def problems_of(source: pathlib.Path, command: list[str]) -> list[str]:
     """The diagnostics that a file lacks, and those that it has in excess."""
     output = subprocess.run([*command, str(source)], capture_output=True, text=True).stderr
-    left = [line for line in output.splitlines() if re.search(r"^\S.*: (warning|(fatal )?error): ", line)]
+    left = diagnostics_in(output)
     problems = []
     for number, line in enumerate(source.read_text().splitlines(), 1):
         wanted = re.search(r"\S +// (warning|error): (.+)", line)

@@ -37,14 +37,16 @@ void sleepers(manual_steady_clock& clock, test_environment& env, rng& random) {
 }
 
 #if COTERIE_MUST_FAIL
-// A compiler reports the copy of each type once.
 void copies(manual_clock& clock, manual_steady_clock& steady, seeded_entropy& entropy, memory_mark& mark,
             causality::manual_clock_error& error) {
-    const id::uuid_v7_generator<manual_clock> uuids({}, clock);  // error: Use coterie::test_environment, or a reference
-    const filtered_clock filtered({}, system_clock(), steady);  // error: does not follow its original
-    const id::ulid_generator repeating({}, system_clock(), entropy);  // error: does not follow its original
-    const causality::hybrid_logical_clock forgetful({}, system_clock(), mark);  // error: does not follow its original
-    const causality::bounded_clock bounded({}, system_clock(), error);  // error: does not follow its original
+    const id::ulid_generator ulids({}, clock);  // error: Use coterie::test_environment, or a reference
+    const id::uuid_v7_generator<manual_clock> uuids({}, clock);  // error: a reference (manual_clock&)
+    const causality::hybrid_logical_clock plain({}, clock);  // error: a reference (manual_clock&)
+    const causality::atomic_hybrid_logical_clock shared({}, clock);  // error: a reference (manual_clock&)
+    const filtered_clock filtered({}, system_clock(), steady);  // error: a reference (manual_clock&)
+    const id::ulid_generator repeating({}, system_clock(), entropy);  // error: a reference (seeded_entropy&)
+    const causality::hybrid_logical_clock forgetful({}, system_clock(), mark);  // error: a reference (memory_mark&)
+    const causality::bounded_clock bounded({}, system_clock(), error);  // error: a reference (manual_clock_error&)
 }
 
 void real_sleepers(manual_steady_clock& clock, test_environment& env, blocking_sleeper& real, rng& random) {

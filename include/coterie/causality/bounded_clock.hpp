@@ -33,7 +33,6 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/environment.hpp>
 #include <coterie/core/detail/printer.hpp>
-#include <coterie/core/detail/refused_copy.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
@@ -119,13 +118,21 @@ private:
     kernel_clock_options options_;
 };
 
-/// A clock's error that a test sets. Give it to a clock by reference: a copy does not compile.
+/// A clock's error that a test sets. Give it to a clock by reference.
 ///
 /// Thread safety: none.
 class manual_clock_error {
 public:
     explicit constexpr manual_clock_error(const clock_error_bound& bound = {}) noexcept
         : bound_(bound) {}
+
+    /// An object that was given a copy would ignore `set`. For an intended copy, assign.
+    // clang-format off: compilers quote this line in their error
+    manual_clock_error(const manual_clock_error&) = delete;  // Use a reference (manual_clock_error&).
+    // clang-format on
+    manual_clock_error(manual_clock_error&&) noexcept = default;
+    manual_clock_error& operator=(const manual_clock_error&) = default;
+    manual_clock_error& operator=(manual_clock_error&&) noexcept = default;
 
     /// Returns the error that was set last.
     [[nodiscard]] constexpr clock_error_bound read() noexcept {
@@ -140,7 +147,6 @@ public:
 private:
     clock_error_bound bound_;
     std::uint64_t reads_ = 0;
-    [[no_unique_address]] coterie::detail::refused_copy<manual_clock_error> refused_copy_;
 };
 
 /// The interval that the true time is in, both ends included. Requires: earliest <= latest.

@@ -28,7 +28,6 @@
 #include <coterie/core/assert.hpp>
 #include <coterie/core/detail/atomic_value.hpp>
 #include <coterie/core/detail/platform.hpp>
-#include <coterie/core/detail/refused_copy.hpp>
 #include <coterie/core/text.hpp>  // IWYU pragma: export
 
 namespace coterie::inline COTERIE_DETAIL_ABI {
@@ -178,7 +177,6 @@ concept coarse_wall_clock = wall_clock<C> && requires(std::remove_reference_t<C>
 /// `manual_clock` is a wall clock and can step back. `manual_steady_clock` cannot. For times after the year 2262 take
 /// basic_manual_clock<std::chrono::sys_time<std::chrono::milliseconds>>.
 /// A wait needs a sleeper that moves the clock: see `manual_sleeper`. A `test_environment` has both clocks and a sleeper.
-/// A copy would ignore `advance`, so it does not compile: lend the clock by reference.
 /// Thread safety: any number of threads.
 template <class TimePoint>
 class basic_manual_clock {
@@ -195,6 +193,14 @@ public:
 
     basic_manual_clock() = default;
     explicit constexpr basic_manual_clock(TimePoint start) noexcept : now_(start) {}
+
+    /// An object that was given a copy would ignore `advance`. For an intended copy, assign.
+    // clang-format off: compilers quote this line in their error
+    basic_manual_clock(const basic_manual_clock&) = delete;  // Use coterie::test_environment, or a reference (manual_clock&).
+    // clang-format on
+    basic_manual_clock(basic_manual_clock&&) noexcept = default;
+    basic_manual_clock& operator=(const basic_manual_clock&) = default;
+    basic_manual_clock& operator=(basic_manual_clock&&) noexcept = default;
 
     /// Returns the time. Then it moves the clock by the duration that `run` set, if any.
     [[nodiscard]] constexpr TimePoint now() noexcept {
@@ -251,7 +257,6 @@ public:
 private:
     detail::atomic_value<TimePoint> now_;
     detail::atomic_value<duration> per_read_;
-    [[no_unique_address]] detail::refused_copy<basic_manual_clock> refused_copy_;
 };
 
 /// A wall clock for tests.

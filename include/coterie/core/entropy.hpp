@@ -13,7 +13,6 @@
 #include <type_traits>
 
 #include <coterie/core/detail/bits.hpp>
-#include <coterie/core/detail/refused_copy.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/random.hpp>
 
@@ -49,11 +48,18 @@ concept entropy_source = requires(std::remove_reference_t<E>& source, std::span<
 
 /// Repeatable bytes for tests: equal seeds give equal bytes on every platform. They are not secret.
 ///
-/// A copy would repeat the bytes, so it does not compile: lend the source by reference.
 /// Complexity: linear. Thread safety: none.
 class seeded_entropy {
 public:
     explicit constexpr seeded_entropy(std::uint64_t seed) noexcept : random_(seed, "entropy") {}
+
+    /// An object that was given a copy would repeat the bytes, and so the ids, of the original. For an intended copy, assign.
+    // clang-format off: compilers quote this line in their error
+    seeded_entropy(const seeded_entropy&) = delete;  // Use coterie::test_environment, or a reference (seeded_entropy&).
+    // clang-format on
+    seeded_entropy(seeded_entropy&&) noexcept = default;
+    seeded_entropy& operator=(const seeded_entropy&) = default;
+    seeded_entropy& operator=(seeded_entropy&&) noexcept = default;
 
     /// Never fails.
     constexpr expected<void, entropy_errc> fill(std::span<std::byte> out) noexcept {
@@ -67,7 +73,6 @@ public:
 
 private:
     rng random_;
-    [[no_unique_address]] detail::refused_copy<seeded_entropy> refused_copy_;
 };
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI

@@ -12,7 +12,6 @@
 #include <type_traits>
 
 #include <coterie/core/clock.hpp>
-#include <coterie/core/detail/refused_copy.hpp>
 #include <coterie/core/error.hpp>
 #include <coterie/core/expected.hpp>
 
@@ -54,9 +53,19 @@ struct no_mark {
     static expected<void, mark_errc> store(sys_milliseconds) noexcept { return {}; }
 };
 
-/// A high-water mark in memory, for tests. Lend it to several generators in turn, by reference: a copy does not compile.
+/// A high-water mark in memory, for tests. Lend it to several generators in turn.
 class memory_mark {
 public:
+    memory_mark() = default;
+
+    /// An object that was given a copy would store nothing for its successor. For an intended copy, assign.
+    // clang-format off: compilers quote this line in their error
+    memory_mark(const memory_mark&) = delete;  // Use a reference (memory_mark&), or std::move.
+    // clang-format on
+    memory_mark(memory_mark&&) noexcept = default;
+    memory_mark& operator=(const memory_mark&) = default;
+    memory_mark& operator=(memory_mark&&) noexcept = default;
+
     /// Returns the time that was stored last, or the minimum.
     [[nodiscard]] expected<sys_milliseconds, mark_errc> load() const noexcept { return t_; }
     /// Stores a time. Never fails.
@@ -72,7 +81,6 @@ public:
 private:
     sys_milliseconds t_ = sys_milliseconds::min();
     std::uint64_t stores_ = 0;
-    [[no_unique_address]] detail::refused_copy<memory_mark> refused_copy_;
 };
 
 // --- details ---------------------------------------------------------------------------------------

@@ -22,7 +22,8 @@ template <class Key>
         coterie::detail::has_portable_hash<Key>,
         "This key has no hash that is the same on all platforms. If a store has such keys, "
         "pass this token_of, or they are not found: "
-        "[](const Key& k) { return hash_of(hash_key{}, k); }. "
+        "[](const Key& k) { return hash_of(hash_key{}, k); }. It is in store_identity, and follows "
+        "the options of clustered_map::add. "
         "Only for a new cluster, give the key COTERIE_FIELDS, or a member std::uint64_t "
         "hash(const hash_key& k) const { return hash_of(k, its, fields); }.");
     if constexpr (coterie::detail::has_portable_hash<Key>)
