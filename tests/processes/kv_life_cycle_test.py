@@ -99,17 +99,17 @@ class Ready(LifeCycle):
         await self.stop(site, "b")
         await site.is_ready("a")
 
-    async def test_a_node_without_the_command_is_judged_by_a_read(self):
-        replies = {b"STATUS": request("engine", "raft", "leader", "a"), b"READY": b"-ERR expected KV STATUS\r\n"}
-
+    async def test_a_node_must_say_that_it_is_ready_and_serve_a_read(self):
         async def serve(reader, writer):
             lines = [await reader.readline() for _ in range(5)]
+            replies = {b"STATUS": request("engine", "raft", "leader", "a"), b"READY": ready}
             writer.write(replies.get(lines[-1].strip(), read))
             writer.close()
 
         async with await asyncio.start_server(serve, "127.0.0.1", 0) as server:
             at = "127.0.0.1:%d" % server.sockets[0].getsockname()[1]
-            for read, status in (b":0\r\n", 0), (b"-CLUSTERDOWN\r\n", 1):
+            for ready, read, status in [(b"+OK\r\n", b":0\r\n", 0), (b"+OK\r\n", b"-CLUSTERDOWN\r\n", 1),
+                                        (b"-ERR expected KV STATUS\r\n", b":0\r\n", 1)]:
                 self.assertEqual((await run("ready", "--at", at))[0], status)
 
     async def test_a_repair_fails_while_a_node_refuses_its_keys(self):
