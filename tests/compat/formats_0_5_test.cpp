@@ -39,10 +39,13 @@ TEST_CASE("the followers of each release reject an emptied leader, and keep what
         folder_host a(copy.path(), "a", 20);
         folder_host b(copy.path(), "b", 21);
         folder_host c(copy.path(), "c", 22);
-        auto& on_a =
-            *a.add("shipped", leader_follower({.name = "a", .members = {"a", "b", "c"}})).value();
-        auto& on_b = *b.add("shipped", leader_follower({.name = "b"})).value();
-        auto& on_c = *c.add("shipped", leader_follower({.name = "c"})).value();
+        const auto add_to = [](folder_host& node) {
+            const leader_follower protocol({.name = node.name(), .members = {"a", "b", "c"}});
+            return node.add("shipped", protocol).value();
+        };
+        auto& on_a = *add_to(a);
+        auto& on_b = *add_to(b);
+        auto& on_c = *add_to(c);
 
         on_a.call([](auto& p, auto now, auto& out) { REQUIRE(p.lead(6, now, out).has_value()); });
         folder_host::run({&a, &b, &c});
