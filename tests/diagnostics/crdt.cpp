@@ -7,7 +7,6 @@
 
 #include <coterie/crdt/bounded_counter.hpp>
 #include <coterie/crdt/extreme_register.hpp>
-#include <coterie/crdt/flag.hpp>
 #include <coterie/crdt/g_counter.hpp>
 #include <coterie/crdt/g_set.hpp>
 #include <coterie/crdt/lww_map.hpp>
@@ -16,7 +15,10 @@
 #include <coterie/crdt/or_map.hpp>
 #include <coterie/crdt/or_set.hpp>
 #include <coterie/crdt/pn_counter.hpp>
+#if COTERIE_MUST_FAIL
+#include <coterie/crdt/flag.hpp>
 #include <coterie/crdt/rw_set.hpp>
+#endif
 
 using namespace coterie::crdt;
 

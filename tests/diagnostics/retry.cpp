@@ -8,12 +8,12 @@
 
 #include <coterie/adapt/asio_retry.hpp>
 #include <coterie/core/expected.hpp>
-#include <coterie/core/test_environment.hpp>
 #if COTERIE_MUST_FAIL
+#include <coterie/core/test_environment.hpp>
 #include <coterie/sim/node.hpp>
-#endif
 
 #include <asio/awaitable.hpp>
+#endif
 
 using namespace coterie;
 using error = std::runtime_error;
