@@ -197,9 +197,10 @@ TEST_CASE("a comparison tells of all writes that were taken before it", "[copyin
     a.start(start, out);
     a.done(result, start, out);  // it has no mark
     a.done(result, start, out);  // and no keys
-    // Its peers tell no time, so it goes by its own clock.
+    // Its peers confirm its clock.
+    const auto wall = static_cast<std::uint64_t>(system_clock().now().time_since_epoch() / 1ms);
     for (auto& probe : std::exchange(out.messages, {})) {
-        probe.message.what = fetch_answer<std::string, text>{.done = 1};
+        probe.message.what = clock_answer{.wall = wall};
         REQUIRE(a.receive(probe.to, probe.message, start, out).has_value());
     }
     text value;
