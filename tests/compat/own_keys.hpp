@@ -14,6 +14,7 @@
 
 #include <coterie/adapt/posix_files.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/hosted.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/placement/hash_ring.hpp>
 #include <coterie/replication/clustered_map.hpp>

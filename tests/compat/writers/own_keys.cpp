@@ -16,7 +16,9 @@
 
 #include <coterie/version.hpp>
 
+#if COTERIE_VERSION_MINOR == 5
 #include "compat/directory_values_0_4.hpp"
+#endif
 
 using namespace coterie::test::library;
 
