@@ -130,9 +130,13 @@ find_program(LINT_CLANG_TIDY clang-tidy-22)
 find_program(RUN_CLANG_TIDY run-clang-tidy-19)
 mark_as_advanced(LINT_CLANG_TIDY RUN_CLANG_TIDY)
 set(tidy_options -quiet -p ${PROJECT_BINARY_DIR} -config-file ${PROJECT_SOURCE_DIR}/.clang-tidy)
+set(header_config ${PROJECT_BINARY_DIR}/generated/headers.clang-tidy)
+set(config_parts ${PROJECT_SOURCE_DIR}/.clang-tidy ${PROJECT_SOURCE_DIR}/cmake/nodiscard.clang-tidy)
 add_custom_target(
     tidy
-    COMMAND ${LINT_CLANG_TIDY} ${tidy_options} -checks=-misc-include-cleaner,misc-definitions-in-headers
+    COMMAND ${CMAKE_COMMAND} -E cat ${config_parts} > ${header_config}
+    COMMAND ${LINT_CLANG_TIDY} -quiet -p ${PROJECT_BINARY_DIR} -config-file ${header_config} --experimental-custom-checks
+            -checks=-misc-include-cleaner,misc-definitions-in-headers,custom-*
             -header-filter=/include/coterie/ ${PROJECT_BINARY_DIR}/generated/every_header.cpp
     # Only C++20 has the stand-in for std::expected. Its tests instantiate it, and the step lint checks their own lines.
     COMMAND ${LINT_CLANG_TIDY} -quiet -config-file ${PROJECT_SOURCE_DIR}/.clang-tidy -checks=misc-definitions-in-headers

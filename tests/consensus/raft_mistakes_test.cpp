@@ -638,7 +638,8 @@ private:
         node.after(pause, [this, &node, &ours] {
             ours.call([&](watched& p, steady_time now, output& out) {
                 p.act(out, [&] {
-                    p.with_log(now, out, [&](auto& raft) { return change(node, raft, now, out); });
+                    (void)p.with_log(now, out,
+                                     [&](auto& raft) { return change(node, raft, now, out); });
                 });
             });
             operate(node, ours);

@@ -47,7 +47,7 @@ struct raft_subject {
             if (!added.protocol().log().leader().empty()) return;
             // A candidate waits for the disks of its voters, however slow they are.
             if (added.protocol().log().role() != consensus::raft_role::candidate) {
-                added.call([](protocol& p, steady_time now, auto& out) {
+                (void)added.call([](protocol& p, steady_time now, auto& out) {
                     return p.with_log(
                         now, out, [&](auto& log) { return log.campaign(now, out).has_value(); });
                 });

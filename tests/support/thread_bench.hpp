@@ -111,7 +111,7 @@ private:
 
         void call(action f) {
             REQUIRE(link_ != nullptr);
-            thread_->call([&f](client& c, steady_time now, client::output& out) {
+            (void)thread_->call([&f](client& c, steady_time now, client::output& out) {
                 f(c, now, out);
                 return true;
             });

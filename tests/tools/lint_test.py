@@ -2,6 +2,7 @@
 """Tests of tools/lint.py and new_files.py: a fault is reported in a new file, and old files stay exempt."""
 
 import pathlib
+import re
 import shutil
 import subprocess
 import tempfile
@@ -98,6 +99,20 @@ class Lint(unittest.TestCase):
         shutil.copy(headers.ROOT / ".clang-tidy", self.root / ".clang-tidy")
         self.write("old.hpp", "inline int* null() { return 0; }\n")
         self.assertEqual(self.failed({"new.cpp": '#include "old.hpp"\nint* same() { return null(); }\n'}), {})
+
+    @unittest.skipUnless(CLANG_TIDY, "clang-tidy is not installed")
+    def test_a_function_that_returns_an_expected_must_be_nodiscard(self):
+        self.write("errors.cpp", """#include <expected>
+            template <class T> using result = std::expected<T, int>;
+            std::expected<int, int> unmarked();
+            [[nodiscard]] std::expected<int, int> marked();
+            template <class T> class log { result<T> hidden(); public: result<T> by_alias(); };
+            template <class T> struct or_set { result<T> add(); };
+            """)
+        command = [CLANG_TIDY, f"--config-file={headers.ROOT / 'cmake/nodiscard.clang-tidy'}", "--checks=-*,custom-*",
+                   "--experimental-custom-checks", self.root / "errors.cpp", "--", "-std=c++23"]
+        output = subprocess.run(command, capture_output=True, text=True).stdout
+        self.assertEqual(re.findall(r"errors.cpp:(\d+):\d+: warning", output), ["3", "5"])
 
     def test_small_folders_share_the_unit_of_their_parent(self):
         large = [f"tests/large/{number}.hpp" for number in range(lint_units.SMALLEST_UNIT)]

@@ -102,7 +102,7 @@ public:
     using executor_type = detail::strand;
 
     /// Opens a node: binds its sockets and begins to listen. Errors: asio_host_errc, with the wrong value.
-    static expected<std::unique_ptr<basic_asio_host>, asio_host_error> open(
+    [[nodiscard]] static expected<std::unique_ptr<basic_asio_host>, asio_host_error> open(
         asio::io_context& io, asio_host_options options, Seal seal = Seal());
     ~basic_asio_host() override;
 

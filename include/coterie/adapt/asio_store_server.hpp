@@ -108,7 +108,7 @@ public:
     using executor_type = detail::strand;
 
     /// Opens the server: binds its address. Errors: bad_option, open_network, cannot_bind.
-    static expected<std::unique_ptr<store_server>, asio_host_error> open(
+    [[nodiscard]] static expected<std::unique_ptr<store_server>, asio_host_error> open(
         const executor_type& on, store_server_options options = {}, chosen_seal seal = {});
     store_server(const store_server&) = delete;
     store_server& operator=(const store_server&) = delete;

@@ -70,15 +70,15 @@ public:
 
     /// Appends the packet of a payload. Errors: those of the seal; then nothing is appended. Requires: is_some().
     template <packet_seal Seal>
-    expected<void, session_errc> seal(const Seal& policy, std::span<const std::byte> payload,
-                                      std::vector<std::byte>& packet);
+    [[nodiscard]] expected<void, session_errc> seal(const Seal& policy,
+                                                    std::span<const std::byte> payload,
+                                                    std::vector<std::byte>& packet);
 
     /// Returns the payload of a packet with this id: a part of the packet, or of `buffer`. Errors: repeated, and those
     /// of the seal. Requires: is_some(), packet.size() >= header_size + Seal::overhead.
     template <packet_seal Seal>
-    expected<std::span<const std::byte>, session_errc> open(const Seal& policy,
-                                                            std::span<const std::byte> packet,
-                                                            std::vector<std::byte>& buffer);
+    [[nodiscard]] expected<std::span<const std::byte>, session_errc> open(
+        const Seal& policy, std::span<const std::byte> packet, std::vector<std::byte>& buffer);
 
 private:
     static seal_number number_of(const challenge& senders, std::uint64_t sequence) noexcept;

@@ -61,9 +61,10 @@ private:
         any_seal(const any_seal&) = delete;
         any_seal& operator=(const any_seal&) = delete;
         virtual ~any_seal() = default;
-        virtual expected<void, session_errc> seal(const seal_number&, std::span<const std::byte>,
-                                                  std::span<std::byte>) const = 0;
-        virtual expected<std::span<const std::byte>, session_errc> open(
+        [[nodiscard]] virtual expected<void, session_errc> seal(const seal_number&,
+                                                                std::span<const std::byte>,
+                                                                std::span<std::byte>) const = 0;
+        [[nodiscard]] virtual expected<std::span<const std::byte>, session_errc> open(
             const seal_number&, std::span<const std::byte>, std::span<const std::byte>,
             std::vector<std::byte>&) const = 0;
     };
@@ -71,12 +72,12 @@ private:
     template <class Seal, class Keys>
     struct keyed final : any_seal {
         explicit keyed(Keys k) : keys(std::move(k)), own(keys) {}
-        expected<void, session_errc> seal(const seal_number& number,
-                                          std::span<const std::byte> agreed,
-                                          std::span<std::byte> packet) const override {
+        [[nodiscard]] expected<void, session_errc> seal(
+            const seal_number& number, std::span<const std::byte> agreed,
+            std::span<std::byte> packet) const override {
             return close(own, number, agreed, packet);
         }
-        expected<std::span<const std::byte>, session_errc> open(
+        [[nodiscard]] expected<std::span<const std::byte>, session_errc> open(
             const seal_number& number, std::span<const std::byte> agreed,
             std::span<const std::byte> packet, std::vector<std::byte>& buffer) const override {
             return chosen_seal::open(own, number, agreed, packet, buffer);

@@ -115,7 +115,7 @@ public:
     /// Gives it back, and waits until others may have it. Errors: no_lease if it was lost or given back before;
     /// in_handler if a handler of the coordinator calls it: then it is given back without waiting. If the store refuses,
     /// that is the error, and the coordinator goes on trying.
-    expected<void, coordination::store_errc> release();
+    [[nodiscard]] expected<void, coordination::store_errc> release();
 
 private:
     friend coordinator;
@@ -172,26 +172,27 @@ public:
     /// Waits for a lock, until `options.wait` has passed or `stop` is requested. Errors: timed_out; cancelled; no_lease
     /// if somebody has removed its place; invalid (see is_lock_name); those of the store. Once it is in the queue, it
     /// outlasts refusals and outages.
-    result<holding> lock(std::string name, coordination::lock_options options = {},
-                         const std::stop_token& stop = {}) {
+    [[nodiscard]] result<holding> lock(std::string name, coordination::lock_options options = {},
+                                       const std::stop_token& stop = {}) {
         return lock_all({std::move(name)}, std::move(options), stop);
     }
     /// Waits for several locks, in the order of their names, so that two clients never wait for each other.
-    result<holding> lock_all(std::vector<std::string> names,
-                             coordination::lock_options options = {},
-                             const std::stop_token& stop = {});
+    [[nodiscard]] result<holding> lock_all(std::vector<std::string> names,
+                                           coordination::lock_options options = {},
+                                           const std::stop_token& stop = {});
     /// Waits for a worker id that no other client has. Errors: as of `lock`; invalid if `options.find_bad()` names an option.
-    result<holding> claim_worker(coordination::worker_options options = {},
-                                 const std::stop_token& stop = {});
+    [[nodiscard]] result<holding> claim_worker(coordination::worker_options options = {},
+                                               const std::stop_token& stop = {});
 
     /// Reads all keys of a range.
-    result<std::vector<coordination::key_value>> read(coordination::key_range keys);
+    [[nodiscard]] result<std::vector<coordination::key_value>> read(coordination::key_range keys);
     /// Carries out a transaction once. Returns: its revision. Errors: refused if a condition does not hold; no_answer
     /// if nobody knows whether it was done.
-    result<std::uint64_t> commit(coordination::transaction t);
+    [[nodiscard]] result<std::uint64_t> commit(coordination::transaction t);
     /// Carries out a transaction if a lock is still held. Errors: as for `commit`; also refused if another client has
     /// the lock.
-    result<std::uint64_t> commit_while(const holding& lock, coordination::transaction t);
+    [[nodiscard]] result<std::uint64_t> commit_while(const holding& lock,
+                                                     coordination::transaction t);
 
     /// Calls `handler(event)` with all keys, and then with each change. The watch ends with the returned object. See
     /// client::watch. A handler that is behind by client_options::max_backlog_bytes gets all keys again.
@@ -341,7 +342,7 @@ inline coordinator::coordinator(std::unique_ptr<store_link> link,
 inline coordinator::~coordinator() {
     COTERIE_ASSERT(!is_in_handler() && "a coordinator must not be destroyed in its own handler");
     life_->owner = nullptr;
-    thread_->call([this](client&, steady_time, output&) {
+    (void)thread_->call([this](client&, steady_time, output&) {
         for (auto& [number, listener] : std::exchange(listeners_, {}))
             listener({.what = event::released, .number = number, .is_last = true});
         return true;
@@ -389,7 +390,7 @@ inline void coordinator::take(const event& e) {
 
 /// Ends a call whose events nobody needs any more.
 inline void coordinator::end(const state& s) {
-    thread_->call([&](client& c, steady_time now, output& out) {
+    (void)thread_->call([&](client& c, steady_time now, output& out) {
         // The last event of a watch frees its backlog.
         if (s.handler == nullptr) listeners_.erase(s.number);
         c.end(s.number, now, out);

@@ -93,8 +93,8 @@ public:
 
     /// The functions of `protocol`.
     static void start(steady_time /*now*/, output& /*out*/) {}
-    expected<void, error> receive(const std::string& from, const message& m, steady_time now,
-                                  output& out);
+    [[nodiscard]] expected<void, error> receive(const std::string& from, const message& m,
+                                                steady_time now, output& out);
     void tick(steady_time now, output& out);
     [[nodiscard]] std::optional<steady_time> next_deadline() const;
 

@@ -48,7 +48,7 @@ template <packet_seal Seal>
 class basic_host_thread {
 public:
     /// Opens a node, which does nothing until `start`. Errors: those of basic_asio_host::open.
-    static expected<std::unique_ptr<basic_host_thread>, asio_host_error> open(
+    [[nodiscard]] static expected<std::unique_ptr<basic_host_thread>, asio_host_error> open(
         asio_host_options options, Seal seal = Seal());
     basic_host_thread(const basic_host_thread&) = delete;
     basic_host_thread& operator=(const basic_host_thread&) = delete;
@@ -62,7 +62,7 @@ public:
 
     /// Adds a protocol as host::add does, and returns a handle for it. Requires: the thread does not run.
     template <hostable_protocol P>
-    expected<asio_handle<P>, host_error> add(std::string_view protocol_name, P p) {
+    [[nodiscard]] expected<asio_handle<P>, host_error> add(std::string_view protocol_name, P p) {
         COTERIE_ASSERT(!thread_.joinable() && "add all protocols before start()");
         const auto added = host_->add(protocol_name, std::move(p));
         if (!added.has_value()) return unexpected(added.error());

@@ -74,7 +74,7 @@ struct coterie::codec<coterie::adapt::introduction> {
         w.bytes(x.greeting);
     }
     /// Errors: invalid_value where a name or the greeting is too long, or the sender has no name.
-    static expected<adapt::introduction, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<adapt::introduction, decode_error> decode(reader& r) {
         adapt::introduction x;
         for (adapt::challenge* c : {&x.own, &x.answered}) {
             std::ranges::copy(r.raw(c->size()), c->begin());

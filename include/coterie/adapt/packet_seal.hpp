@@ -93,9 +93,9 @@ struct unsealed {
     static constexpr std::size_t overhead = sizeof(std::uint32_t);
 
     /// Writes the checksum. Never fails. Requires: packet.size() >= overhead.
-    static expected<void, session_errc> seal(const seal_number& number,
-                                             std::span<const std::byte> agreed,
-                                             std::span<std::byte> packet) noexcept {
+    [[nodiscard]] static expected<void, session_errc> seal(const seal_number& number,
+                                                           std::span<const std::byte> agreed,
+                                                           std::span<std::byte> packet) noexcept {
         const auto text = packet.first(packet.size() - overhead);
         coterie::detail::store<std::endian::little>(sum(number, agreed, text),
                                                     packet.data() + text.size());
@@ -103,7 +103,7 @@ struct unsealed {
     }
 
     /// Returns the text, a part of `packet`. Errors: broken_seal. Requires: packet.size() >= overhead.
-    static expected<std::span<const std::byte>, session_errc> open(
+    [[nodiscard]] static expected<std::span<const std::byte>, session_errc> open(
         const seal_number& number, std::span<const std::byte> agreed,
         std::span<const std::byte> packet, std::vector<std::byte>& /*buffer*/) noexcept {
         const auto text = packet.first(packet.size() - overhead);

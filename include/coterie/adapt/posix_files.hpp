@@ -40,18 +40,19 @@ namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 class posix_files {
 public:
     /// The functions of a file_system.
-    expected<void, file_errc> take_directory(const std::string& directory);
+    [[nodiscard]] expected<void, file_errc> take_directory(const std::string& directory);
     [[nodiscard]] expected<std::vector<file_entry>, file_errc> list(
         const std::string& directory) const;
-    expected<void, file_errc> append(const std::string& path, std::span<const std::byte> data);
+    [[nodiscard]] expected<void, file_errc> append(const std::string& path,
+                                                   std::span<const std::byte> data);
     [[nodiscard]] expected<std::size_t, file_errc> read(const std::string& path,
                                                         std::uint64_t offset,
                                                         std::span<std::byte> into) const;
-    expected<void, file_errc> truncate(const std::string& path, std::uint64_t size);
-    expected<void, file_errc> remove(const std::string& path);
-    expected<void, file_errc> rename(const std::string& from, const std::string& to);
-    expected<void, file_errc> sync(const std::string& path);
-    expected<void, file_errc> sync_directory(const std::string& directory);
+    [[nodiscard]] expected<void, file_errc> truncate(const std::string& path, std::uint64_t size);
+    [[nodiscard]] expected<void, file_errc> remove(const std::string& path);
+    [[nodiscard]] expected<void, file_errc> rename(const std::string& from, const std::string& to);
+    [[nodiscard]] expected<void, file_errc> sync(const std::string& path);
+    [[nodiscard]] expected<void, file_errc> sync_directory(const std::string& directory);
 
 private:
     struct open_file {

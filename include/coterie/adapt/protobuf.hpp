@@ -68,7 +68,7 @@ struct default_codec<Message> {
     using encoded_as = std::string;
 
     static void encode(writer& w, const Message& x) { w.string(protobuf_bytes(x)); }
-    static expected<Message, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<Message, decode_error> decode(reader& r) {
         constexpr std::size_t most = INT_MAX;
         const auto bytes = r.bytes();
         if (bytes.size() > most) return r.fail(decode_errc::limit_exceeded);

@@ -69,7 +69,7 @@ public:
     /// Calls `f(protocol, now, out)` on the thread, and waits for it. Returns: the result of `f`. Requires: the caller
     /// is on another thread, before `stop`.
     template <std::invocable<P&, steady_time, output&> F>
-    auto call(F&& f) {
+    [[nodiscard]] auto call(F&& f) {
         using result = std::invoke_result_t<F, P&, steady_time, output&>;
         COTERIE_ASSERT(!is_here());
         std::mutex mutex;

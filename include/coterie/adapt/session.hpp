@@ -125,19 +125,19 @@ public:
     ///
     /// In an established session it begins a new one. The old session lasts until the peer has answered. A stream has
     /// only one session: there it appends nothing. Errors: no_entropy, no_key; then nothing is appended.
-    expected<void, session_errc> begin(std::vector<std::byte>& packet);
+    [[nodiscard]] expected<void, session_errc> begin(std::vector<std::byte>& packet);
 
     /// Takes a packet from the peer. Afterwards `reply` holds a packet to send back, or nothing, also after an error.
     ///
     /// Errors: all but not_established. A refused packet changes nothing. Requires: `packet` is no part of `reply`.
-    expected<received, session_errc> receive(std::span<const std::byte> packet,
-                                             std::vector<std::byte>& reply);
+    [[nodiscard]] expected<received, session_errc> receive(std::span<const std::byte> packet,
+                                                           std::vector<std::byte>& reply);
 
     /// Appends the packet of a payload. Requires: `payload` is no part of `packet`.
     ///
     /// Errors: not_established, no_key; then nothing is appended.
-    expected<void, session_errc> seal(std::span<const std::byte> payload,
-                                      std::vector<std::byte>& packet);
+    [[nodiscard]] expected<void, session_errc> seal(std::span<const std::byte> payload,
+                                                    std::vector<std::byte>& packet);
 
     /// Returns whether the peer has answered a challenge of this side. The peer may not know that yet. Then it loses
     /// the first payloads and says so, and a new handshake follows by itself.

@@ -145,11 +145,11 @@ public:
 
     /// Adds a key that opens packets. The first key of a ring also seals. Returns: its id. Errors: duplicate, full,
     /// unavailable.
-    expected<std::uint32_t, key_errc> add(sodium_key key);
+    [[nodiscard]] expected<std::uint32_t, key_errc> add(sodium_key key);
     /// Seals with another key of the ring from now on. Errors: unknown.
-    expected<void, key_errc> seal_with(std::uint32_t id);
+    [[nodiscard]] expected<void, key_errc> seal_with(std::uint32_t id);
     /// Removes a key. Errors: unknown, in_use.
-    expected<void, key_errc> remove(std::uint32_t id);
+    [[nodiscard]] expected<void, key_errc> remove(std::uint32_t id);
 
     /// Returns the key that seals, or null if the ring is empty.
     [[nodiscard]] const sodium_key* sealing() const noexcept { return find(sealing_); }
@@ -186,13 +186,13 @@ public:
     explicit sodium_seal(const key_ring& keys) noexcept : keys_(&keys) {}
 
     /// Seals in place. Errors: no_key. Requires: packet.size() >= overhead.
-    expected<void, session_errc> seal(const seal_number& number, std::span<const std::byte> agreed,
-                                      std::span<std::byte> packet) const noexcept;
+    [[nodiscard]] expected<void, session_errc> seal(const seal_number& number,
+                                                    std::span<const std::byte> agreed,
+                                                    std::span<std::byte> packet) const noexcept;
     /// Returns the text, a part of `buffer`. Errors: unknown_key, broken_seal. Requires: packet.size() >= overhead.
-    expected<std::span<const std::byte>, session_errc> open(const seal_number& number,
-                                                            std::span<const std::byte> agreed,
-                                                            std::span<const std::byte> packet,
-                                                            std::vector<std::byte>& buffer) const;
+    [[nodiscard]] expected<std::span<const std::byte>, session_errc> open(
+        const seal_number& number, std::span<const std::byte> agreed,
+        std::span<const std::byte> packet, std::vector<std::byte>& buffer) const;
 
 private:
     const key_ring* keys_;

@@ -125,7 +125,7 @@ class sqlite_idempotency_table {
 public:
     /// Opens a file or creates one. Nobody else can open it meanwhile. Errors: see sqlite_errc. Complexity: linear in
     /// the file.
-    static expected<sqlite_idempotency_table, sqlite_error> open(
+    [[nodiscard]] static expected<sqlite_idempotency_table, sqlite_error> open(
         const std::string& path, const sqlite_idempotency_options& options = {},
         Clock clock = Clock()) {
         if (const char* const bad = options.find_bad())
@@ -200,7 +200,7 @@ private:
             table_->claims.interrupt(key_, token_);
         }
 
-        expected<void, sqlite_call_error> complete(const Response& response) {
+        [[nodiscard]] expected<void, sqlite_call_error> complete(const Response& response) {
             std::string bytes(detail::text_of_bytes(encode(response)));
             shared& table = *std::exchange(table_, nullptr);
             const std::scoped_lock locked(table.mutex);

@@ -72,9 +72,8 @@ public:
     /// Opens a file or creates one. Nobody else can open it meanwhile, in this process or another. A refused file is not
     /// changed. That includes one of a later version, or with a row for which `is_newer` is true. Complexity: linear in
     /// the file.
-    static expected<sqlite_rows, sqlite_error> open(const std::string& path,
-                                                    const sqlite_options& options,
-                                                    version_check is_newer = nullptr) {
+    [[nodiscard]] static expected<sqlite_rows, sqlite_error> open(
+        const std::string& path, const sqlite_options& options, version_check is_newer = nullptr) {
         return open_as(store_application, path, options, is_newer);
     }
 

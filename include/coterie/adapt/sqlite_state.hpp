@@ -61,8 +61,8 @@ class sqlite_state final : public consensus::state_store {
 public:
     /// Opens a folder, or creates it in one that exists. Nobody else can open it meanwhile. Complexity: linear in SQLite's
     /// write-ahead log, and not in the state. Only a state of 0.2.0 is copied, once, to add the checksums.
-    static expected<sqlite_state, sqlite_error> open(const std::string& directory,
-                                                     const sqlite_state_options& options = {});
+    [[nodiscard]] static expected<sqlite_state, sqlite_error> open(
+        const std::string& directory, const sqlite_state_options& options = {});
 
     /// The functions of `state_store`.
     [[nodiscard]] std::optional<std::string> get(std::string_view key) const override;

@@ -62,8 +62,8 @@ class sqlite_store {
 public:
     /// Opens a file or creates one. Reads all of an old file, to find damage. Errors: see sqlite_errc;
     /// unsupported_version also if the codec of a key or a value says so. Such a file is not changed.
-    static expected<sqlite_store, sqlite_error> open(const std::string& path,
-                                                     const sqlite_options& options = {}) {
+    [[nodiscard]] static expected<sqlite_store, sqlite_error> open(
+        const std::string& path, const sqlite_options& options = {}) {
         auto rows = sqlite_rows::open(path, options, is_newer);
         if (!rows.has_value()) return unexpected(std::move(rows.error()));
         sqlite_store made(*std::move(rows), options);
@@ -75,24 +75,26 @@ public:
     }
 
     /// The functions of `key_value_store`.
-    expected<bool, store_errc> get(std::uint64_t token, const Key& key, stored<Value>& into);
-    expected<void, store_errc> put(std::uint64_t token, const Key& key, const stored<Value>& what);
-    expected<void, store_errc> erase(std::uint64_t token, const Key& key);
-    expected<void, store_errc> set_mark(std::uint64_t n) {
+    [[nodiscard]] expected<bool, store_errc> get(std::uint64_t token, const Key& key,
+                                                 stored<Value>& into);
+    [[nodiscard]] expected<void, store_errc> put(std::uint64_t token, const Key& key,
+                                                 const stored<Value>& what);
+    [[nodiscard]] expected<void, store_errc> erase(std::uint64_t token, const Key& key);
+    [[nodiscard]] expected<void, store_errc> set_mark(std::uint64_t n) {
         next_head_.mark = n;
         return {};
     }
     [[nodiscard]] std::uint64_t mark() const noexcept { return head_.mark; }
-    expected<void, store_errc> set_label(const replication::store_label& label) {
+    [[nodiscard]] expected<void, store_errc> set_label(const replication::store_label& label) {
         next_head_.label = label;
         return {};
     }
     [[nodiscard]] replication::store_label label() const noexcept { return head_.label; }
-    expected<void, store_errc> commit();
+    [[nodiscard]] expected<void, store_errc> commit();
     template <class Visit>
-    expected<void, store_errc> scan(std::uint64_t first, std::uint64_t last, const Key* after,
-                                    Visit&& visit);
-    expected<void, store_errc> sync();
+    [[nodiscard]] expected<void, store_errc> scan(std::uint64_t first, std::uint64_t last,
+                                                  const Key* after, Visit&& visit);
+    [[nodiscard]] expected<void, store_errc> sync();
     std::vector<std::uint64_t> drop_damaged();
 
 private:

@@ -116,7 +116,7 @@ private:
         // Called by the thread.
         void run(Store& store);
         void perform(Store& store, job& j);
-        outcome sync_store(Store& store);
+        [[nodiscard]] outcome sync_store(Store& store);
         void tell(jobs& ended, std::optional<outcome> sync);
 
         // The host's.

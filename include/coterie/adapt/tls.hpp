@@ -50,12 +50,12 @@ class openssl_context final : public tls_provider,
 public:
     explicit openssl_context(tls_options files) : files_(std::move(files)) {}
 
-    expected<void, tls_error> reload() override {
+    [[nodiscard]] expected<void, tls_error> reload() override {
         const std::lock_guard lock(mutex_);
         return read_files();
     }
 
-    expected<void, tls_error> reload_if_changed() override {
+    [[nodiscard]] expected<void, tls_error> reload_if_changed() override {
         const std::lock_guard lock(mutex_);
         if (write_times() == read_times_) return {};
         return read_files();
@@ -91,7 +91,7 @@ public:
                                                   : X509_PURPOSE_SSL_CLIENT);
     }
 
-    expected<void, tls_error> use_for_node(const std::string& name) override {
+    [[nodiscard]] expected<void, tls_error> use_for_node(const std::string& name) override {
         const std::lock_guard lock(mutex_);
         if (auto checked = check_node(chain_, name); !checked.has_value()) return checked;
         nodes_.insert(name);

@@ -82,7 +82,8 @@ class tls_provider;
 class tls_context {
 public:
     /// Reads the files. Errors: tls_errc. Requires: the caller includes adapt/tls.hpp.
-    static inline expected<std::shared_ptr<tls_context>, tls_error> load(tls_options files);
+    [[nodiscard]] static inline expected<std::shared_ptr<tls_context>, tls_error> load(
+        tls_options files);
     tls_context(const tls_context&) = delete;
     tls_context& operator=(const tls_context&) = delete;
     virtual ~tls_context() = default;
@@ -91,9 +92,9 @@ public:
     ///
     /// Errors: tls_errc, also if the own chain would get a fault that it does not have now. The earlier files then remain
     /// in use.
-    virtual expected<void, tls_error> reload() = 0;
+    [[nodiscard]] virtual expected<void, tls_error> reload() = 0;
     /// Reads the files again if their modification times have changed since the last good reading. Errors: tls_errc.
-    virtual expected<void, tls_error> reload_if_changed() = 0;
+    [[nodiscard]] virtual expected<void, tls_error> reload_if_changed() = 0;
 
     /// Returns the time until the own certificate or a CA of its chain expires. It is negative afterwards.
     [[nodiscard]] virtual std::chrono::seconds time_left() const = 0;

@@ -361,7 +361,7 @@ struct coterie::codec<coterie::causality::causal_context<Replica>> {
 
     /// Errors: those of the parts; invalid_value where ranges are not in order, meet, or continue the
     /// vector; limit_exceeded where a counter is above max_counter.
-    static expected<context, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<context, decode_error> decode(reader& r) {
         expected<context, decode_error> result;
         decode_into(r, *result);
         if (!r.ok()) result = unexpected(r.error());

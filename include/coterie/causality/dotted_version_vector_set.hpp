@@ -230,7 +230,7 @@ struct coterie::codec<coterie::causality::dotted_version_vector_set<Value, Repli
     }
     /// Errors: invalid_value where servers are not in order, have counted nothing, or have more values than
     /// writes; limit_exceeded where a counter is above max_counter.
-    static expected<set, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<set, decode_error> decode(reader& r) {
         set x;
         const std::size_t size = r.count(2);
         x.servers_.reserve(r.reservable(size, sizeof(typename set::server)));

@@ -120,7 +120,7 @@ public:
     }
 
     /// Reads the mark again after it could not be read. Otherwise it does nothing.
-    constexpr expected<void, clock_error> resume();
+    [[nodiscard]] constexpr expected<void, clock_error> resume();
 
 private:
     template <class Time>
@@ -214,7 +214,7 @@ public:
 
     /// \copydoc hybrid_logical_clock::resume
     /// Thread safety: none; call it while no other thread uses the clock.
-    expected<void, clock_error> resume();
+    [[nodiscard]] expected<void, clock_error> resume();
 
 private:
     template <class Time>

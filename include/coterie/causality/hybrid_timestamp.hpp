@@ -155,7 +155,7 @@ struct decimal_parts {
         return value;
     }
 
-    constexpr expected<hybrid_timestamp, parse_error> timestamp() noexcept {
+    [[nodiscard]] constexpr expected<hybrid_timestamp, parse_error> timestamp() noexcept {
         const std::uint64_t physical = number(hybrid_timestamp::max_physical, ',');
         const std::uint64_t logical = number(0xFFFF, '\0');
         if (error.has_value()) return unexpected(*error);

@@ -49,7 +49,7 @@ public:
     explicit constexpr lamport_clock(std::uint64_t time) noexcept : time_(time) {}
 
     /// Counts a local event, or a message that you send. Returns: its time, which goes with the message.
-    [[nodiscard]] constexpr expected<std::uint64_t, clock_errc> tick() noexcept {
+    constexpr expected<std::uint64_t, clock_errc> tick() noexcept {
         return receive(std::uint64_t{0});
     }
 
@@ -91,9 +91,7 @@ public:
     basic_atomic_lamport_clock& operator=(const basic_atomic_lamport_clock&) = delete;
 
     /// \copydoc lamport_clock::tick
-    [[nodiscard]] expected<std::uint64_t, clock_errc> tick() noexcept {
-        return receive(std::uint64_t{0});
-    }
+    expected<std::uint64_t, clock_errc> tick() noexcept { return receive(std::uint64_t{0}); }
 
     /// \copydoc lamport_clock::receive
     [[nodiscard]] expected<std::uint64_t, clock_errc> receive(
@@ -123,9 +121,8 @@ using atomic_lamport_clock = detail::basic_atomic_lamport_clock<coterie::detail:
 namespace detail {
 
 /// The time after `time` and `remote`.
-constexpr expected<std::uint64_t, clock_errc> next_lamport_time(std::uint64_t time,
-                                                                std::uint64_t remote,
-                                                                std::uint64_t max_ahead) noexcept {
+[[nodiscard]] constexpr expected<std::uint64_t, clock_errc> next_lamport_time(
+    std::uint64_t time, std::uint64_t remote, std::uint64_t max_ahead) noexcept {
     if (time < remote && remote - time > max_ahead) {
         return unexpected(clock_errc::remote_too_far_ahead);
     }

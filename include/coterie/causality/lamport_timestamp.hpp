@@ -38,7 +38,7 @@ struct coterie::codec<coterie::causality::lamport_timestamp<Replica>> {
         w.varint(x.time);
         encode_to(w, x.replica);
     }
-    static expected<value_type, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<value_type, decode_error> decode(reader& r) {
         value_type x;
         x.time = r.varint();
         x.replica = r.value<Replica>();

@@ -39,7 +39,7 @@ class retired_replicas {
 public:
     /// Notes that a replica is gone after `last` events. Requires: last > 0.
     /// Errors: retired_otherwise, if another number was noted; counter_exhausted, if `last` is above max_counter.
-    expected<void, causality_errc> retire(const Replica& r, std::uint64_t last) {
+    [[nodiscard]] expected<void, causality_errc> retire(const Replica& r, std::uint64_t last) {
         if (last > max_counter) return unexpected(causality_errc::counter_exhausted);
         const auto noted = last_of(r);
         if (noted.has_value() && *noted != last) {
@@ -104,7 +104,7 @@ struct coterie::codec<coterie::causality::retired_replicas<Replica>> {
     using retired = causality::retired_replicas<Replica>;
 
     static void encode(writer& w, const retired& x) { encode_to(w, x.last_); }
-    static expected<retired, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<retired, decode_error> decode(reader& r) {
         auto last = r.value<causality::version_vector<Replica>>();
         retired x;
         x.last_ = std::move(last);

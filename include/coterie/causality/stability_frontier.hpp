@@ -45,7 +45,8 @@ public:
     /// Notes the events that a member has seen without a gap. Call it for this member too. Older news changes nothing.
     /// Requires: the state with this context has been merged here.
     /// Errors: unknown_member.
-    expected<void, causality_errc> observe(const Member& m, const version_vector<Replica>& seen) {
+    [[nodiscard]] expected<void, causality_errc> observe(const Member& m,
+                                                         const version_vector<Replica>& seen) {
         for (auto& [member, known] : members_) {
             if (!(member == m)) continue;
             known.merge(seen);
@@ -54,7 +55,8 @@ public:
         return unexpected(causality_errc::unknown_member);
     }
     /// \copydoc observe
-    expected<void, causality_errc> observe(const Member& m, const causal_context<Replica>& seen) {
+    [[nodiscard]] expected<void, causality_errc> observe(const Member& m,
+                                                         const causal_context<Replica>& seen) {
         return observe(m, detail::context_access::read(seen).seen);
     }
 

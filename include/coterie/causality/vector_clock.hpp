@@ -111,7 +111,7 @@ struct coterie::codec<coterie::causality::vector_clock<Replica>> {
     using clock = causality::vector_clock<Replica>;
 
     static void encode(writer& w, const clock& c) { encode_to(w, c.events()); }
-    static expected<clock, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<clock, decode_error> decode(reader& r) {
         auto events = r.read<causality::version_vector<Replica>>();
         if (!events.has_value()) return unexpected(events.error());
         return clock(std::move(*events));

@@ -192,7 +192,7 @@ struct coterie::codec<coterie::causality::version_vector<Replica>> {
     using vector = causality::version_vector<Replica>;
 
     static void encode(writer& w, const vector& v) { v.seen_.encode(w); }
-    static expected<vector, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<vector, decode_error> decode(reader& r) {
         auto table = causality::detail::counter_table<Replica>::decode(r, causality::max_counter);
         if (!table.has_value()) return unexpected(table.error());
         vector v;

@@ -159,7 +159,7 @@ public:
     history_maker(const recorded_events& recorded, failed_calls failed)
         : recorded_(&recorded), failed_(failed), place_(key_place_of(recorded)) {}
 
-    expected<history_of<M>, recorded_error> make() {
+    [[nodiscard]] expected<history_of<M>, recorded_error> make() {
         for (const auto& [process, id] : client_numbers(*recorded_)) clients_[process].id = id;
         for (const recorded_event& e : recorded_->events) {
             now_ = std::max(now_ + std::chrono::nanoseconds(1),

@@ -159,7 +159,7 @@ public:
                (next.starts_with('#') && !next.starts_with("# ") && !next.starts_with("##"));
     }
 
-    expected<found_events, recorded_error> read() {
+    [[nodiscard]] expected<found_events, recorded_error> read() {
         while (!in_.error().has_value()) {
             in_.take_left_out();
             if (in_.rest().starts_with("# ") || in_.rest().starts_with("//")) {
@@ -289,7 +289,7 @@ public:
     explicit event_line_reader(bool reads_times) : reads_times_(reads_times) {}
 
     /// Returns no events if the text has maps instead; first_map() is then their place.
-    expected<found_events, recorded_error> read(std::string_view text) {
+    [[nodiscard]] expected<found_events, recorded_error> read(std::string_view text) {
         for (std::size_t number = 1; !text.empty(); ++number) {
             std::size_t end = 0;
             while (end < text.size() && !ends_line(text, end)) ++end;
@@ -453,8 +453,8 @@ private:
 };
 
 /// Reads a text as maps if it begins so, else as lines; or else as maps below a title, or in a fence of Markdown.
-inline expected<found_events, recorded_error> events_of(std::string_view text,
-                                                        const std::vector<std::string>& ignored) {
+[[nodiscard]] inline expected<found_events, recorded_error> events_of(
+    std::string_view text, const std::vector<std::string>& ignored) {
     if (event_map_reader::knows(text)) return event_map_reader(text, 1, ignored).read();
     event_line_reader lines(std::find(ignored.begin(), ignored.end(), "time") == ignored.end());
     auto found = lines.read(text);
@@ -484,7 +484,7 @@ inline std::optional<recorded_error> skip_other_fields(found_events& found) {
     return fields.error();
 }
 
-inline expected<recorded_events, recorded_error> in_order(found_events found) {
+[[nodiscard]] inline expected<recorded_events, recorded_error> in_order(found_events found) {
     std::vector<recorded_event>& events = found.all.events;
     std::vector<event_place> places;
     places.reserve(events.size());

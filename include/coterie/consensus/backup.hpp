@@ -230,7 +230,8 @@ public:
 
     explicit backup_call(std::optional<std::uint64_t> number) : number_(number) {}
 
-    expected<std::uint64_t, error> begin(auto& state, steady_time now, auto& out) const {
+    [[nodiscard]] expected<std::uint64_t, error> begin(auto& state, steady_time now,
+                                                       auto& out) const {
         return with_call_error(number_.has_value() ? state.continue_backup(*number_, now, out)
                                                    : state.backup(now, out));
     }

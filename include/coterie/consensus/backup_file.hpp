@@ -72,7 +72,7 @@ public:
     [[nodiscard]] const std::string& temporary_path() const noexcept { return temporary_; }
 
     /// Appends bytes. Errors: storage.
-    expected<void, backup_error> write(std::span<const std::byte> bytes) {
+    [[nodiscard]] expected<void, backup_error> write(std::span<const std::byte> bytes) {
         if (state_.has_value()) note(files_->append(temporary_, bytes));
         unsynced_ += bytes.size();
         if (state_.has_value() && unsynced_ >= sync_bytes) {
@@ -82,7 +82,7 @@ public:
         return state_;
     }
     /// Makes the bytes durable, and gives them the path. Call it once, after the last part. Errors: storage.
-    expected<void, backup_error> commit() {
+    [[nodiscard]] expected<void, backup_error> commit() {
         const std::size_t slash = path_.rfind('/');
         const std::string directory =
             slash == std::string::npos ? "." : path_.substr(0, slash == 0 ? 1 : slash);

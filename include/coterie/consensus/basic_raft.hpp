@@ -126,13 +126,15 @@ public:
     /// is then committed at this index has another term. Proposals on one output become one record and one message to
     /// each follower. Returns: the index of the first command. Errors: not_leader, busy, handing_over, too_large,
     /// unreadable.
-    result<std::uint64_t> propose(std::span<const Command> commands, steady_time now, output& out);
-    result<std::uint64_t> propose(const Command& c, steady_time now, output& out) {
+    [[nodiscard]] result<std::uint64_t> propose(std::span<const Command> commands, steady_time now,
+                                                output& out);
+    [[nodiscard]] result<std::uint64_t> propose(const Command& c, steady_time now, output& out) {
         return propose(std::span(&c, 1), now, out);
     }
     /// Sends commands to the leader, which proposes them. They can get lost, or the leader can refuse them; this node
     /// is not told. Errors: not_leader if no leader is known, too_large, unreadable.
-    result<void> forward(std::span<const Command> commands, steady_time now, output& out);
+    [[nodiscard]] result<void> forward(std::span<const Command> commands, steady_time now,
+                                       output& out);
 
     /// Calls `f(index, const Command&)` for each command that is committed and not applied, in order. `f` must not call
     /// this object. Its result is ignored: if applying can fail, read `log()` and call `set_applied`.
@@ -146,7 +148,7 @@ public:
 
     /// Asks whether this node may read its state. The event `readable` with the returned number says when. Works on any
     /// node, and does not depend on clocks. Errors: not_leader if no leader is known; busy.
-    result<std::uint64_t> read(steady_time now, output& out);
+    [[nodiscard]] result<std::uint64_t> read(steady_time now, output& out);
     /// Returns whether the leader may read its state at once. Requires that clocks keep to `max_drift_ppm`. Errors:
     /// not_leader, no_lease.
     [[nodiscard]] result<void> read_by_lease(steady_time now) const;
@@ -158,10 +160,10 @@ public:
 
     /// Starts an election with this node as candidate. Errors: unknown_member if this node is no voter; leader_is_there
     /// if it has promised to wait for a leader.
-    result<void> campaign(steady_time now, output& out);
+    [[nodiscard]] result<void> campaign(steady_time now, output& out);
     /// Hands over the leadership to another voter. The leader refuses proposals until the other node leads, or for an
     /// election timeout. Errors: not_leader, unknown_member.
-    result<void> transfer_to(const std::string& node, steady_time now, output& out);
+    [[nodiscard]] result<void> transfer_to(const std::string& node, steady_time now, output& out);
     /// Treats the leader as dead, so that another one can be elected sooner. A failure detector may call it. Does
     /// nothing if nodes promise `leases`.
     void forget_leader() noexcept;
@@ -177,16 +179,17 @@ public:
     /// Begins to change the members. The event `members_changed` says when the change counts. Returns: the index of its
     /// entry. Errors: not_leader, handing_over, bad_change, change_pending, no_quorum; lost_disk or other_cluster if an
     /// added member has just been refused for that.
-    result<std::uint64_t> change_members(std::span<const member_change> changes, change_path path,
-                                         steady_time now, output& out);
+    [[nodiscard]] result<std::uint64_t> change_members(std::span<const member_change> changes,
+                                                       change_path path, steady_time now,
+                                                       output& out);
     /// Begins to change one member, on the shortest path. See `change_members`.
-    result<std::uint64_t> change_member(change_kind what, std::string node, steady_time now,
-                                        output& out) {
+    [[nodiscard]] result<std::uint64_t> change_member(change_kind what, std::string node,
+                                                      steady_time now, output& out) {
         const member_change one{what, std::move(node)};
         return change_members(std::span(&one, 1), change_path::shortest, now, out);
     }
     /// Ends a joint state that was entered with `joint_until_left`. Errors: as for change_members.
-    result<std::uint64_t> leave_joint(steady_time now, output& out);
+    [[nodiscard]] result<std::uint64_t> leave_joint(steady_time now, output& out);
     /// Makes these nodes the only voters, without asking a majority. For an operator who has lost a majority for ever.
     ///
     /// Call it on the survivor with the latest log. The other nodes must join with empty disks. Commands that only the
@@ -195,7 +198,8 @@ public:
     ///
     /// It also starts a new or restored cluster without a voter that `status().awaited` names. The listed voters keep their
     /// disks then.
-    result<void> force_members(std::vector<std::string> voters, steady_time now, output& out);
+    [[nodiscard]] result<void> force_members(std::vector<std::string> voters, steady_time now,
+                                             output& out);
 
     // Snapshots.
 
@@ -203,7 +207,8 @@ public:
     void save_snapshot(std::vector<std::byte> state, steady_time now, output& out);
     /// Sends the application's state after `applied()` to followers that need it. Call it when `snapshot_wanted` comes.
     /// Errors: not_leader; too_large.
-    result<void> send_snapshot(std::span<const std::byte> state, steady_time now, output& out);
+    [[nodiscard]] result<void> send_snapshot(std::span<const std::byte> state, steady_time now,
+                                             output& out);
     /// Tells Raft that the application has no state to send. `snapshot_wanted` comes again after a backoff.
     void decline_snapshot(steady_time now, output& out) {
         decline_snapshot(transfer_failure::interrupted, now, out);
@@ -225,7 +230,8 @@ public:
     /// The functions of `persistent_protocol`, `stream_protocol` and `peer_protocol`, and `run_on` of `host_traits`.
     void run_on(const host_traits& host) { raft_state::run_on(host); }
     void start(steady_time now, output& out);
-    result<void> receive(const std::string& from, const message& m, steady_time now, output& out);
+    [[nodiscard]] result<void> receive(const std::string& from, const message& m, steady_time now,
+                                       output& out);
     void tick(steady_time now, output& out);
     [[nodiscard]] std::optional<steady_time> next_deadline() const noexcept;
     void restore(persist_token token, const snapshot& s) {

@@ -301,15 +301,16 @@ public:
     /// the leader; too_large if a command is above its limit, or if the commands of one call are too large together;
     /// unreadable if its codec does not decode a command, or the stored state; state_too_large; storage_failed;
     /// needs_version; old_program; removed.
-    result<std::uint64_t> submit(const typename Machine::command& c, steady_time now, output& out) {
+    [[nodiscard]] result<std::uint64_t> submit(const typename Machine::command& c, steady_time now,
+                                               output& out) {
         return submit(std::span(&c, 1), now, out);
     }
     /// Has several commands applied, which travel together. Returns: the number of the first.
-    result<std::uint64_t> submit(std::span<const typename Machine::command> commands,
-                                 steady_time now, output& out);
+    [[nodiscard]] result<std::uint64_t> submit(std::span<const typename Machine::command> commands,
+                                               steady_time now, output& out);
 
     /// Asks whether this node may read its state. The event `readable` says when. See raft::read.
-    result<std::uint64_t> read(steady_time now, output& out);
+    [[nodiscard]] result<std::uint64_t> read(steady_time now, output& out);
     /// Returns whether the leader may read its state at once, by its lease. See raft::read_by_lease.
     [[nodiscard]] result<void> read_by_lease(steady_time now) const {
         if (stopped_by_) return unexpected(*stopped_by_);
@@ -325,23 +326,25 @@ public:
 
     /// Begins a backup, on any node. The event `backup_ready` with the returned number announces its first part.
     /// Requires: consensus/backup.hpp is included. Errors: no_leader, busy, node_stopped.
-    expected<std::uint64_t, backup_errc> backup(steady_time now, output& out);
+    [[nodiscard]] expected<std::uint64_t, backup_errc> backup(steady_time now, output& out);
     /// Returns the part that `backup_ready` has announced, once. Errors, which end the backup: no_leader, node_stopped,
     /// too_slow, interrupted.
-    expected<backup_part, backup_errc> take_backup_part(std::uint64_t number);
+    [[nodiscard]] expected<backup_part, backup_errc> take_backup_part(std::uint64_t number);
     /// Asks for the next part, within a minute of the last. Returns: `number`. Errors: interrupted, node_stopped; busy
     /// if the last part was not taken.
-    expected<std::uint64_t, backup_errc> continue_backup(std::uint64_t number, steady_time now,
-                                                         output& out);
+    [[nodiscard]] expected<std::uint64_t, backup_errc> continue_backup(std::uint64_t number,
+                                                                       steady_time now,
+                                                                       output& out);
     /// Ends a backup, if it is in flight, and frees its memory. A part that was asked for fails with interrupted.
     void cancel_backup(std::uint64_t number, steady_time now, output& out);
 
     /// Has all members hash their state at one index, from any node. The event `verified` with the returned number follows.
     /// Requires: consensus/verify.hpp is included. Errors: busy, node_stopped.
-    expected<std::uint64_t, verify_errc> verify_replicas(steady_time now, output& out);
+    [[nodiscard]] expected<std::uint64_t, verify_errc> verify_replicas(steady_time now,
+                                                                       output& out);
     /// Returns the result that `verified` has announced, once. Errors: no_leader, no_cluster_id, node_stopped,
     /// unknown_request.
-    expected<verification, verify_errc> take_verification(std::uint64_t number);
+    [[nodiscard]] expected<verification, verify_errc> take_verification(std::uint64_t number);
     /// Hashes the whole state at once, as sim::test does. A service calls `verify_replicas`, which works in steps.
     /// Returns: nothing if the node has stopped or is in no cluster yet, or if a backup or a comparison uses its store.
     [[nodiscard]] std::optional<replica_state_hash> hash_replica() {
@@ -349,8 +352,8 @@ public:
     }
 
     /// Begins to make a node a voter or a learner, or to remove it. Call it on the leader. See raft::change_members.
-    result<std::uint64_t> change_member(change_kind what, std::string node, steady_time now,
-                                        output& out) {
+    [[nodiscard]] result<std::uint64_t> change_member(change_kind what, std::string node,
+                                                      steady_time now, output& out) {
         return with_log(now, out, [&](raft_type& log) {
             return log.change_member(what, std::move(node), now, out);
         });
@@ -358,7 +361,7 @@ public:
     /// Calls `f(raft&)`. Use it for what `raft` offers besides: to change several members, or to hand over. Returns:
     /// the result of `f`.
     template <std::invocable<raft_type&> F>
-    auto with_log(steady_time now, output& out, F&& f) {
+    [[nodiscard]] auto with_log(steady_time now, output& out, F&& f) {
         if constexpr (std::is_void_v<std::invoke_result_t<F, raft_type&>>) {
             std::forward<F>(f)(raft_);
             settle(now, out);
@@ -377,7 +380,8 @@ public:
     /// The functions of `persistent_protocol`, `stream_protocol` and `peer_protocol`, and `run_on` of `host_traits`.
     void run_on(const host_traits& host);
     void start(steady_time now, output& out);
-    result<void> receive(const std::string& from, const message& m, steady_time now, output& out);
+    [[nodiscard]] result<void> receive(const std::string& from, const message& m, steady_time now,
+                                       output& out);
     void tick(steady_time now, output& out);
     [[nodiscard]] std::optional<steady_time> next_deadline() const noexcept;
     void restore(persist_token token, const snapshot& s);

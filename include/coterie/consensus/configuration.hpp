@@ -305,8 +305,8 @@ inline quorum::expression majority_of(const name_list& names) {
 }
 
 /// The quorums of a rule over these voters. Errors: invalid_rule.
-inline expected<quorum::expression, configuration_errc> read_rule(std::string_view rule,
-                                                                  const name_list& voters) {
+[[nodiscard]] inline expected<quorum::expression, configuration_errc> read_rule(
+    std::string_view rule, const name_list& voters) {
     if (rule.empty()) return majority_of(voters);
     if (rule.size() > max_rule) return unexpected(configuration_errc::invalid_rule);
     auto parsed = quorum::parse(rule, voters);
@@ -317,8 +317,8 @@ inline expected<quorum::expression, configuration_errc> read_rule(std::string_vi
 /// Whether every quorum of the one meets every quorum of the other. Errors: quorums_miss, rule_too_complex.
 ///
 /// Complexity: looks at no more than a few million elements of the expressions.
-inline expected<void, configuration_errc> check_meeting(const quorum::expression& a,
-                                                        const quorum::expression& b) {
+[[nodiscard]] inline expected<void, configuration_errc> check_meeting(const quorum::expression& a,
+                                                                      const quorum::expression& b) {
     const std::size_t effort = (std::size_t{1} << 20) / (a.elements().size() + b.elements().size());
     const auto system = quorum::quorum_system::make(a, b, effort);
     if (system.has_value()) return {};
@@ -330,7 +330,8 @@ inline expected<void, configuration_errc> check_meeting(const quorum::expression
 /// The quorums by the rules of a configuration, which must meet as the top of this header says.
 ///
 /// Requires: there are voters. Errors: invalid_rule, quorums_miss, rule_too_complex.
-inline expected<flexible_quorums, configuration_errc> read_rules(const configuration& c) {
+[[nodiscard]] inline expected<flexible_quorums, configuration_errc> read_rules(
+    const configuration& c) {
     const auto elections = read_rule(c.election_rule, c.voters);
     if (!elections.has_value()) return unexpected(elections.error());
     const auto commits = read_rule(c.commit_rule, c.voters);
@@ -347,7 +348,7 @@ COTERIE_DETAIL_DECL bool has_rule(const configuration& c) noexcept {
 }
 
 /// `configuration::validate` without a look at what the rules say.
-inline expected<void, configuration_errc> check_members(const configuration& c) {
+[[nodiscard]] inline expected<void, configuration_errc> check_members(const configuration& c) {
     using enum configuration_errc;
     for (const name_list* names : {&c.voters, &c.outgoing, &c.learners, &c.learners_next}) {
         if (!std::ranges::all_of(*names, is_name)) return unexpected(invalid_name);
@@ -392,7 +393,7 @@ inline void apply(configuration& c, const member_change& change) {
 }
 
 /// The configuration without the disks of those who vote no longer, if all is well with it.
-inline expected<configuration, configuration_errc> finish_change(configuration c) {
+[[nodiscard]] inline expected<configuration, configuration_errc> finish_change(configuration c) {
     std::erase_if(c.disks, [&c](const member_disk& disk) { return !c.is_voter(disk.node); });
     const auto valid = check_members(c);
     if (!valid.has_value()) return unexpected(valid.error());
@@ -400,7 +401,7 @@ inline expected<configuration, configuration_errc> finish_change(configuration c
 }
 
 /// Makes all changes. `finish_change` comes next. Errors: no_voters, invalid_name.
-inline expected<configuration, configuration_errc> apply_all(
+[[nodiscard]] inline expected<configuration, configuration_errc> apply_all(
     configuration c, std::span<const member_change> changes) {
     name_list removed;
     for (const member_change& change : changes) {
@@ -572,7 +573,7 @@ struct coterie::codec<coterie::consensus::configuration> {
     using configuration = consensus::configuration;
 
     static void encode(writer& w, const configuration& c);
-    static expected<configuration, decode_error> decode(reader& r);
+    [[nodiscard]] static expected<configuration, decode_error> decode(reader& r);
 
 private:
     // Releases up to 0.3.0 read the flags as a bool, so they refuse a configuration with a version.

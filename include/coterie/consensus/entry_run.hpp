@@ -230,7 +230,7 @@ struct coterie::codec<coterie::consensus::entry_run<Command>> {
         encode_commands(w, x);
     }
 
-    static expected<run, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<run, decode_error> decode(reader& r) {
         run x;
         decode_into(r, x);
         return r.result(std::move(x));

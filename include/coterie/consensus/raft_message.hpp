@@ -231,7 +231,7 @@ struct raft_versions {
         return x.cluster_id == 0 ? 1 : 2;
     }
     static void encode(writer& w, const T& x, std::uint8_t /*version*/) { codec<T>::encode(w, x); }
-    static expected<T, decode_error> decode(reader& r, std::uint8_t /*version*/) {
+    [[nodiscard]] static expected<T, decode_error> decode(reader& r, std::uint8_t /*version*/) {
         return codec<T>::decode(r);
     }
 };
@@ -260,7 +260,7 @@ struct coterie::codec<coterie::consensus::raft_message<Command>> {
         if (has_entries(m)) entries_codec::encode(w, m.entries);
         if (has_part(m)) w.bytes(m.part);
     }
-    static expected<message, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<message, decode_error> decode(reader& r) {
         message m;
         decode_into(r, m);
         return r.result(std::move(m));
@@ -366,7 +366,7 @@ struct coterie::codec<coterie::consensus::raft_record<Command>> {
         w.varint(x.commit);
         codec<coterie::consensus::entry_run<Command>>::encode(w, x.entries);
     }
-    static expected<record, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<record, decode_error> decode(reader& r) {
         record x;
         consensus::detail::decode_ballot(r, x);
         x.commit = r.varint();
@@ -398,7 +398,7 @@ struct coterie::codec<coterie::consensus::raft_snapshot> {
         codec<coterie::consensus::configuration>::encode(w, x.members);
         w.bytes(x.state);
     }
-    static expected<snapshot, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<snapshot, decode_error> decode(reader& r) {
         snapshot x;
         consensus::detail::decode_ballot(r, x);
         x.index = r.varint();

@@ -115,8 +115,8 @@ public:
 
     /// `Loaded` is the type whose codec reads a backup of a state in memory, or the machine if there is none.
     template <class Machine, class Loaded, class TakeRows>
-    static result<content> read(backup_source& source, bool has_store, std::uint64_t jump,
-                                TakeRows take_rows) {
+    [[nodiscard]] static result<content> read(backup_source& source, bool has_store,
+                                              std::uint64_t jump, TakeRows take_rows) {
         backup_reader in(source);
         const result<backup_head> head = in.read_head();
         if (!head.has_value()) return unexpected(head.error());
@@ -165,15 +165,15 @@ public:
     }
 
     template <class Machine, class TakeRows>
-    static result<content> read(backup_source& source, bool has_store, std::uint64_t jump,
-                                TakeRows take_rows) {
+    [[nodiscard]] static result<content> read(backup_source& source, bool has_store,
+                                              std::uint64_t jump, TakeRows take_rows) {
         if constexpr (requires { typename Machine::in_memory; })
             if (has_store)
                 return read<Machine, typename Machine::in_memory>(source, true, jump, take_rows);
         return read<Machine, Machine>(source, has_store, jump, take_rows);
     }
 
-    static result<configuration> members_of(const raft_identity& identity) {
+    [[nodiscard]] static result<configuration> members_of(const raft_identity& identity) {
         configuration members{.voters = identity.first_voters,
                               .election_rule = identity.election_rule,
                               .commit_rule = identity.commit_rule};
@@ -200,8 +200,8 @@ public:
     }
 
     template <class Files>
-    static result<void> check_empty(const state_store* store, Files& files,
-                                    const std::string& directory) {
+    [[nodiscard]] static result<void> check_empty(const state_store* store, Files& files,
+                                                  const std::string& directory) {
         if (store != nullptr) {
             bool has_data = !store->header().empty();
             store->scan({}, [&](std::string_view, std::string_view) {
@@ -221,7 +221,8 @@ public:
 
     // The rows go into the store's copy, which is invisible until the whole backup has been checked.
     template <class Sleeper>
-    static result<void> add_rows(state_store& store, std::vector<row_change> rows, Sleeper& wait) {
+    [[nodiscard]] static result<void> add_rows(state_store& store, std::vector<row_change> rows,
+                                               Sleeper& wait) {
         store.add_to_copy(std::move(rows));
         return await(store, &store_progress::copy_has_room, wait);
     }
@@ -229,8 +230,9 @@ public:
 
     /// `store` is null unless it has the rows of the backup as its copy.
     template <class Files, class Sleeper>
-    static result<void> install(raft_snapshot snapshot, state_store* store, Files& files,
-                                const std::string& directory, Sleeper& wait) {
+    [[nodiscard]] static result<void> install(raft_snapshot snapshot, state_store* store,
+                                              Files& files, const std::string& directory,
+                                              Sleeper& wait) {
         const auto failed = [](const auto& done) {
             return refusal(backup_errc::storage, to_string(done.error()));
         };

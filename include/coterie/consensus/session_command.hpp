@@ -48,7 +48,7 @@ struct coterie::codec<coterie::consensus::session_command<Command>> {
         w.varint(x.acknowledged);
         if (x.client != 0) codec<Command>::encode(w, x.command);
     }
-    static expected<value, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<value, decode_error> decode(reader& r) {
         value x{.client = r.varint()};
         x.sequence = r.varint();
         x.acknowledged = r.varint();

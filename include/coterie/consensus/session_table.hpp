@@ -158,7 +158,7 @@ struct coterie::codec<coterie::consensus::session_table<Answer>> {
             }
         }
     }
-    static expected<table, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<table, decode_error> decode(reader& r) {
         table x;
         x.now_ = std::chrono::nanoseconds(r.svarint());
         const std::size_t size = r.count(4);

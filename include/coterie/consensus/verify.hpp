@@ -277,7 +277,8 @@ private:
 template <class Machine>
 class verify_call : public task_call<verification, verify_errc> {
 public:
-    static expected<std::uint64_t, error> begin(auto& state, steady_time now, auto& out) {
+    [[nodiscard]] static expected<std::uint64_t, error> begin(auto& state, steady_time now,
+                                                              auto& out) {
         return with_call_error(state.verify_replicas(now, out));
     }
     static std::optional<result> take(auto& hosted, const auto& e) {

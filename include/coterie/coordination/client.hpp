@@ -184,8 +184,8 @@ public:
     }
     /// The functions of `protocol` and `stream_protocol`.
     static void start(steady_time /*now*/, output& /*out*/) {}
-    expected<void, error> receive(const std::string& from, const message& m, steady_time now,
-                                  output& out);
+    [[nodiscard]] expected<void, error> receive(const std::string& from, const message& m,
+                                                steady_time now, output& out);
     void tick(steady_time now, output& out) { settle(now, out); }
     [[nodiscard]] std::optional<steady_time> next_deadline() const;
     void stream_changed(const std::string& peer, stream_state state, steady_time now, output& out) {

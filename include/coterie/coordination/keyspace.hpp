@@ -476,7 +476,7 @@ struct coterie::codec<coterie::coordination::keyspace> {
     }
 
     /// What no keyspace can have said is refused: it comes from another node.
-    static expected<keyspace, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<keyspace, decode_error> decode(reader& r) {
         using coterie::coordination::key_value;
         keyspace k;
         const auto is_possible = [&k](const key_value& c) {

@@ -48,7 +48,7 @@ struct replicated_server {
 /// first change, and they then hold on all nodes. Requires: as for `consensus::replicated`. Errors: those of host::add.
 ///
 /// The last logged limits apply, once the cluster has an id. Keys above a lowered limit remain.
-COTERIE_DETAIL_DECL expected<replicated_server, host_error> add_replicated_server(
+[[nodiscard]] COTERIE_DETAIL_DECL expected<replicated_server, host_error> add_replicated_server(
     host& node, const std::string& name, const consensus::raft_identity& identity,
     const server_options& options = {}, consensus::replicated_options log = {},
     callback<void(const server_event&)> on_answer = {});

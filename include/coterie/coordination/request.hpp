@@ -210,7 +210,7 @@ struct coterie::codec<coterie::coordination::request> {
             encode_to(w, q.changes.then);
         }
     }
-    static expected<request, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<request, decode_error> decode(reader& r) {
         using coterie::coordination::change;
         using coterie::coordination::condition;
         request q;
@@ -257,7 +257,7 @@ struct coterie::codec<coterie::coordination::reply> {
         w.boolean(a.is_whole);
         encode_to(w, a.keys);
     }
-    static expected<reply, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<reply, decode_error> decode(reader& r) {
         reply a;
         const auto error = r.fixed<std::uint8_t>();
         if (error > static_cast<std::uint8_t>(coterie::coordination::store_errc::denied))
@@ -285,7 +285,7 @@ struct coterie::codec<coterie::coordination::store_message> {
         else
             encode_to(w, m.asked);
     }
-    static expected<message, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<message, decode_error> decode(reader& r) {
         message m;
         m.number = r.varint();
         m.is_answer = r.boolean();

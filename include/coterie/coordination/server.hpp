@@ -154,8 +154,8 @@ public:
     std::string continue_stop(const stop_progress& stop, steady_time now, output& out);
     /// The functions of `protocol`.
     void start(steady_time now, output& out);
-    expected<void, error> receive(const std::string& from, const message& m, steady_time now,
-                                  output& out);
+    [[nodiscard]] expected<void, error> receive(const std::string& from, const message& m,
+                                                steady_time now, output& out);
     void tick(steady_time now, output& out);
     [[nodiscard]] std::optional<steady_time> next_deadline() const;
 

@@ -120,7 +120,8 @@ struct coterie::codec<coterie::coordination::key_value> {
         w.varint(k.modified);
         w.varint(k.lease);
     }
-    static expected<coterie::coordination::key_value, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<coterie::coordination::key_value, decode_error> decode(
+        reader& r) {
         coterie::coordination::key_value k;
         k.key = r.value<std::string>();
         k.value = r.value<std::string>();
@@ -138,7 +139,8 @@ struct coterie::codec<coterie::coordination::condition> {
         w.string(c.key);
         w.varint(c.modified);
     }
-    static expected<coterie::coordination::condition, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<coterie::coordination::condition, decode_error> decode(
+        reader& r) {
         coterie::coordination::condition c;
         c.key = r.value<std::string>();
         c.modified = r.varint();
@@ -154,7 +156,7 @@ struct coterie::codec<coterie::coordination::change> {
         encode_to(w, c.value);
         w.varint(c.lease);
     }
-    static expected<coterie::coordination::change, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<coterie::coordination::change, decode_error> decode(reader& r) {
         coterie::coordination::change c;
         c.key = r.value<std::string>();
         c.value = r.value<std::optional<std::string>>();

@@ -99,7 +99,7 @@ public:
     /// starts it at its first call, or soon after the program has returned. The pointer is valid as long as the host.
     /// Requires: each optional function of the protocol has the signature that the host calls. Errors: host_errc.
     template <hostable_protocol P>
-    expected<hosted<P>*, host_error> add(std::string_view protocol_name, P p);
+    [[nodiscard]] expected<hosted<P>*, host_error> add(std::string_view protocol_name, P p);
 
     /// Returns the protocol with a name, or null. Requires: it is a P.
     template <hostable_protocol P>

@@ -198,7 +198,7 @@ struct codec<T> {
             w.varint(x);
         }
     }
-    static constexpr expected<T, decode_error> decode(reader& r) {
+    [[nodiscard]] static constexpr expected<T, decode_error> decode(reader& r) {
         if constexpr (sizeof(T) == 1) {
             return r.result(static_cast<T>(r.fixed<std::uint8_t>()));
         } else if constexpr (std::signed_integral<T>) {
@@ -216,7 +216,7 @@ struct codec<T> {
 template <>
 struct codec<bool> {
     static constexpr void encode(writer& w, bool x) { w.boolean(x); }
-    static constexpr expected<bool, decode_error> decode(reader& r) {
+    [[nodiscard]] static constexpr expected<bool, decode_error> decode(reader& r) {
         return r.result(r.boolean());
     }
 };
@@ -225,7 +225,7 @@ struct codec<bool> {
 template <>
 struct codec<nothing> {
     static constexpr void encode(writer&, const nothing&) {}
-    static constexpr expected<nothing, decode_error> decode(reader& r) {
+    [[nodiscard]] static constexpr expected<nothing, decode_error> decode(reader& r) {
         return r.result(nothing{});
     }
 };
@@ -233,7 +233,7 @@ struct codec<nothing> {
 template <>
 struct codec<std::string> {
     static COTERIE_DETAIL_CONSTEXPR void encode(writer& w, const std::string& x) { w.string(x); }
-    static expected<std::string, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<std::string, decode_error> decode(reader& r) {
         const std::string_view text = r.string();
         if (!r.count_memory(text.size() + 1, 1)) return unexpected(r.error());
         return std::string(text);
@@ -247,7 +247,7 @@ struct codec<std::vector<T>> {
         w.varint(x.size());
         for (const auto& element : x) detail::encode_element<T>(w, element);
     }
-    static constexpr expected<std::vector<T>, decode_error> decode(reader& r) {
+    [[nodiscard]] static constexpr expected<std::vector<T>, decode_error> decode(reader& r) {
         const std::size_t size = detail::decode_count(r);
         std::vector<T> x;
         x.reserve(r.reservable(size, sizeof(T)));
@@ -276,7 +276,7 @@ struct codec<std::array<T, N>> {
     static constexpr void encode(writer& w, const std::array<T, N>& x) {
         for (const T& element : x) codec<T>::encode(w, element);
     }
-    static constexpr expected<std::array<T, N>, decode_error> decode(reader& r) {
+    [[nodiscard]] static constexpr expected<std::array<T, N>, decode_error> decode(reader& r) {
         std::array<T, N> x{};
         for (T& element : x) element = r.value<T>();
         return r.result(std::move(x));
@@ -289,7 +289,7 @@ struct codec<std::pair<A, B>> {
         codec<A>::encode(w, x.first);
         codec<B>::encode(w, x.second);
     }
-    static constexpr expected<std::pair<A, B>, decode_error> decode(reader& r) {
+    [[nodiscard]] static constexpr expected<std::pair<A, B>, decode_error> decode(reader& r) {
         auto first = r.read<A>();
         if (!first.has_value()) return unexpected(first.error());
         auto second = r.read<B>();
@@ -304,7 +304,7 @@ struct codec<std::optional<T>> {
         w.boolean(x.has_value());
         if (x.has_value()) codec<T>::encode(w, *x);
     }
-    static constexpr expected<std::optional<T>, decode_error> decode(reader& r) {
+    [[nodiscard]] static constexpr expected<std::optional<T>, decode_error> decode(reader& r) {
         if (!r.boolean()) return r.result(std::optional<T>());
         auto x = r.read<T>();
         if (!x.has_value()) return unexpected(x.error());
@@ -319,7 +319,7 @@ struct codec<T> {
         std::tuple_size_v<decltype(std::declval<const T&>().bytes())>;
 
     static constexpr void encode(writer& w, const T& x) { w.raw(x.bytes()); }
-    static constexpr expected<T, decode_error> decode(reader& r) {
+    [[nodiscard]] static constexpr expected<T, decode_error> decode(reader& r) {
         const auto view = r.raw(size);
         if (!r.ok()) return unexpected(r.error());
         auto x = T::from_bytes(view.template first<size>());

@@ -62,7 +62,7 @@ public:
     seeded_entropy& operator=(seeded_entropy&&) noexcept = default;
 
     /// Never fails.
-    constexpr expected<void, entropy_errc> fill(std::span<std::byte> out) noexcept {
+    [[nodiscard]] constexpr expected<void, entropy_errc> fill(std::span<std::byte> out) noexcept {
         std::byte word[8] = {};
         for (std::size_t i = 0; i < out.size(); ++i) {
             if (i % 8 == 0) detail::store<std::endian::little>(random_(), word);

@@ -43,16 +43,18 @@ public:
     [[nodiscard]] virtual std::uint64_t next() const = 0;
     [[nodiscard]] virtual std::uint64_t covered() const = 0;
     [[nodiscard]] virtual std::size_t max_record_bytes() const { return ~std::size_t{0}; }
-    virtual expected<std::vector<std::byte>, error> read_snapshot() = 0;
-    virtual expected<void, error> replay(
+    [[nodiscard]] virtual expected<std::vector<std::byte>, error> read_snapshot() = 0;
+    [[nodiscard]] virtual expected<void, error> replay(
         callback<bool(std::uint64_t, std::span<const std::byte>)> visit) = 0;
-    virtual expected<void, error> repair() { return {}; }
-    virtual expected<std::uint64_t, error> append(std::span<const std::byte> record) = 0;
-    virtual expected<void, error> write() = 0;
-    virtual expected<void, error> sync() = 0;
-    virtual expected<void, error> begin_snapshot(std::uint64_t covers) = 0;
-    virtual expected<void, error> add_to_snapshot(std::span<const std::byte> part) = 0;
-    virtual expected<void, error> finish_snapshot() = 0;
+    [[nodiscard]] virtual expected<void, error> repair() { return {}; }
+    [[nodiscard]] virtual expected<std::uint64_t, error> append(
+        std::span<const std::byte> record) = 0;
+    [[nodiscard]] virtual expected<void, error> write() = 0;
+    [[nodiscard]] virtual expected<void, error> sync() = 0;
+    [[nodiscard]] virtual expected<void, error> begin_snapshot(std::uint64_t covers) = 0;
+    [[nodiscard]] virtual expected<void, error> add_to_snapshot(
+        std::span<const std::byte> part) = 0;
+    [[nodiscard]] virtual expected<void, error> finish_snapshot() = 0;
 };
 
 /// A record log on files of one type, as an `any_record_log`.
@@ -65,26 +67,29 @@ public:
     [[nodiscard]] std::uint64_t next() const override { return log_.next(); }
     [[nodiscard]] std::uint64_t covered() const override { return log_.covered(); }
     [[nodiscard]] std::size_t max_record_bytes() const override { return log_.max_record_bytes(); }
-    expected<std::vector<std::byte>, error> read_snapshot() override {
+    [[nodiscard]] expected<std::vector<std::byte>, error> read_snapshot() override {
         return log_.read_snapshot();
     }
-    expected<void, error> replay(
+    [[nodiscard]] expected<void, error> replay(
         callback<bool(std::uint64_t, std::span<const std::byte>)> visit) override {
         return log_.replay(visit);
     }
-    expected<void, error> repair() override { return log_.repair(); }
-    expected<std::uint64_t, error> append(std::span<const std::byte> record) override {
+    [[nodiscard]] expected<void, error> repair() override { return log_.repair(); }
+    [[nodiscard]] expected<std::uint64_t, error> append(
+        std::span<const std::byte> record) override {
         return log_.append(record);
     }
-    expected<void, error> write() override { return log_.write(); }
-    expected<void, error> sync() override { return log_.sync(); }
-    expected<void, error> begin_snapshot(std::uint64_t covers) override {
+    [[nodiscard]] expected<void, error> write() override { return log_.write(); }
+    [[nodiscard]] expected<void, error> sync() override { return log_.sync(); }
+    [[nodiscard]] expected<void, error> begin_snapshot(std::uint64_t covers) override {
         return log_.begin_snapshot(covers);
     }
-    expected<void, error> add_to_snapshot(std::span<const std::byte> part) override {
+    [[nodiscard]] expected<void, error> add_to_snapshot(std::span<const std::byte> part) override {
         return log_.add_to_snapshot(part);
     }
-    expected<void, error> finish_snapshot() override { return log_.finish_snapshot(); }
+    [[nodiscard]] expected<void, error> finish_snapshot() override {
+        return log_.finish_snapshot();
+    }
 
 private:
     record_log<Files> log_;
@@ -136,9 +141,9 @@ public:
     /// Starts a group with everything that waits. Requires: can_begin().
     void begin();
     /// Passes the group to the files. After an error with can_repeat() call it again.
-    expected<void, error> write();
+    [[nodiscard]] expected<void, error> write();
     /// Makes the group durable. Errors: as `write`. After an error with can_repeat() call `write` again.
-    expected<void, error> sync();
+    [[nodiscard]] expected<void, error> sync();
     /// Ends the group. Returns: the token up to which everything is durable.
     persist_token finish();
 

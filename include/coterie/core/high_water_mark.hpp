@@ -49,8 +49,10 @@ concept high_water_mark = requires(std::remove_reference_t<M>& mark, sys_millise
 
 /// Stands for no high-water mark. After a restart ids may repeat if the clock went back.
 struct no_mark {
-    static expected<sys_milliseconds, mark_errc> load() noexcept { return sys_milliseconds::min(); }
-    static expected<void, mark_errc> store(sys_milliseconds) noexcept { return {}; }
+    [[nodiscard]] static expected<sys_milliseconds, mark_errc> load() noexcept {
+        return sys_milliseconds::min();
+    }
+    [[nodiscard]] static expected<void, mark_errc> store(sys_milliseconds) noexcept { return {}; }
 };
 
 /// A high-water mark in memory, for tests. Lend it to several generators in turn.
@@ -69,7 +71,7 @@ public:
     /// Returns the time that was stored last, or the minimum.
     [[nodiscard]] expected<sys_milliseconds, mark_errc> load() const noexcept { return t_; }
     /// Stores a time. Never fails.
-    expected<void, mark_errc> store(sys_milliseconds t) noexcept {
+    [[nodiscard]] expected<void, mark_errc> store(sys_milliseconds t) noexcept {
         t_ = t;
         ++stores_;
         return {};
@@ -104,7 +106,7 @@ concept declares_store_at_least =
 
 /// Stores the next mark of a generator. Where the storage can, it keeps the later mark of another generator.
 template <class Mark>
-constexpr expected<void, mark_errc> raise_mark(Mark& mark, sys_milliseconds t) {
+[[nodiscard]] constexpr expected<void, mark_errc> raise_mark(Mark& mark, sys_milliseconds t) {
     if constexpr (declares_store_at_least<std::remove_cv_t<Mark>>) {
         return mark.store_at_least(t);
     } else {

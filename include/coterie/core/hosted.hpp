@@ -174,7 +174,7 @@ public:
     /// An exception of `f` passes to the caller. The node goes on, unless the protocol has a member `is_intact()` that
     /// returns false then.
     template <std::invocable<P&, steady_time, typename P::output&> F>
-    decltype(auto) call(F&& f);
+    [[nodiscard]] decltype(auto) call(F&& f);
 
     /// Sets the handler for events. Without a handler events are dropped.
     void on_event(callback<void(const event&)> handler) { handler_.set(std::move(handler)); }

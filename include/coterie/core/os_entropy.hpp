@@ -59,7 +59,7 @@ public:
     explicit fast_key_erasure(Source source) noexcept : source_(std::forward<Source>(source)) {}
 
     /// Fills all of `out` with secure bytes.
-    expected<void, entropy_errc> fill(std::span<std::byte> out) noexcept {
+    [[nodiscard]] expected<void, entropy_errc> fill(std::span<std::byte> out) noexcept {
         state* const s = state_.get();
         if (s != nullptr && out.size() <= s->left) [[likely]] {
             take(*s, out);

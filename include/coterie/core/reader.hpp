@@ -71,7 +71,7 @@ public:
     constexpr std::vector<T> fixed_column();
     /// Reads a value with its codec. Errors: those of the codec; limit_exceeded if it is too deep.
     template <class T>
-    constexpr expected<T, decode_error> read();
+    [[nodiscard]] constexpr expected<T, decode_error> read();
     /// Reads a value with its codec. After an error it returns a default-constructed one.
     template <std::default_initializable T>
     constexpr T value();
@@ -84,7 +84,7 @@ public:
     constexpr unexpected<decode_error> fail(decode_errc code) noexcept;
     /// Returns `value`, or the first error.
     template <class T>
-    constexpr expected<std::remove_cvref_t<T>, decode_error> result(T&& value) const;
+    [[nodiscard]] constexpr expected<std::remove_cvref_t<T>, decode_error> result(T&& value) const;
     /// Reports an error if bytes are left. Returns: ok().
     constexpr bool finish() noexcept;
 

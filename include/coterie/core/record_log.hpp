@@ -95,8 +95,8 @@ public:
     /// durable records or is of a later version is not changed.
     ///
     /// Errors: bad_option, damaged with the place, missing, unsupported_version, no_log, no_space, files_failed.
-    static result<record_log> open(Files& files, std::string directory,
-                                   const record_log_options& options = {}) {
+    [[nodiscard]] static result<record_log> open(Files& files, std::string directory,
+                                                 const record_log_options& options = {}) {
         if (const char* const bad = options.find_bad())
             return unexpected(
                 record_log_error{.code = record_log_errc::bad_option, .file = {}, .option = bad});
@@ -133,24 +133,24 @@ public:
     /// a expected, a std::error_code or a std::errc.
     /// Complexity: linear. The memory holds one record, or 256 KiB.
     template <class Visit>
-    result<void> replay(Visit&& visit);
+    [[nodiscard]] result<void> replay(Visit&& visit);
 
     /// Removes what a crash has left, and makes all records durable. Only a log with `defer_repair` needs it; `append`,
     /// `sync` and `begin_snapshot` call it too. Errors: as write.
-    result<void> repair();
+    [[nodiscard]] result<void> repair();
 
     /// Collects a record. Returns: its number. It is durable after a sync.
     /// Errors: record_too_large, too_much_collected, unusable; those of a deferred repair.
-    result<std::uint64_t> append(std::span<const std::byte> record);
+    [[nodiscard]] result<std::uint64_t> append(std::span<const std::byte> record);
 
     /// Passes the collected records to the files. It syncs only when a new segment begins.
     ///
     /// Errors: no_space (everything is still collected); files_failed, unusable.
-    result<void> write();
+    [[nodiscard]] result<void> write();
 
     /// Writes the collected records, and returns when all records are durable. One sync is enough for all. Errors: as
     /// write.
-    result<void> sync();
+    [[nodiscard]] result<void> sync();
 
     /// Begins a snapshot that covers all records up to one. They need not be durable. A snapshot that was begun before
     /// is given up. You may append and sync until it is finished. There is one exception: a state from elsewhere may
@@ -159,13 +159,13 @@ public:
     /// Requires: covers > 0, covers >= covered().
     /// Errors of the three functions: no_space, after which this snapshot is given up and the log goes on;
     /// files_failed, unusable.
-    result<void> begin_snapshot(std::uint64_t covers);
+    [[nodiscard]] result<void> begin_snapshot(std::uint64_t covers);
     /// Adds a part. Requires: a snapshot was begun and has not failed.
-    result<void> add_to_snapshot(std::span<const std::byte> part);
+    [[nodiscard]] result<void> add_to_snapshot(std::span<const std::byte> part);
     /// Ends the snapshot. Returns when it is durable and has replaced the one before. Then removes all segments that
     /// it covers. A segment of an earlier process is cut down to its later records, if that halves it and their copy fits.
     /// Requires: as add_to_snapshot.
-    result<void> finish_snapshot();
+    [[nodiscard]] result<void> finish_snapshot();
 
 private:
     struct segment {

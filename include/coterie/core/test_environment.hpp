@@ -136,7 +136,7 @@ public:
     }
 
     /// Fills `out` with the next bytes of `seeded_entropy(seed)`. They are not secret.
-    expected<void, entropy_errc> fill(std::span<std::byte> out) const noexcept {
+    [[nodiscard]] expected<void, entropy_errc> fill(std::span<std::byte> out) const noexcept {
         const auto held = state_->hold();
         return state_->entropy.fill(out);
     }

@@ -50,7 +50,7 @@ struct versioned_codec {
         codec<T>::encode(w, x);
     }
     /// Reads a value. Requires: oldest <= version <= newest.
-    static expected<T, decode_error> decode(reader& r, std::uint8_t /*version*/)
+    [[nodiscard]] static expected<T, decode_error> decode(reader& r, std::uint8_t /*version*/)
         requires encodable<T>
     {
         return codec<T>::decode(r);

@@ -75,7 +75,7 @@ struct coterie::codec<coterie::crdt::anti_entropy_message<State>> {
         }
         w.fixed(crc32c(w.written_since(begin)));
     }
-    static expected<message, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<message, decode_error> decode(reader& r) {
         const std::size_t begin = r.offset();
         message m;
         for (std::uint64_t* number : {&m.session, &m.receiver, &m.since, &m.up_to})
@@ -116,7 +116,7 @@ struct coterie::versioned_codec<coterie::crdt::anti_entropy_message<State>> {
         if (version >= 2) w.bytes(crdt::detail::signature_of_type<State>());
         codec<message>::encode(w, m);
     }
-    static expected<message, decode_error> decode(reader& r, std::uint8_t version) {
+    [[nodiscard]] static expected<message, decode_error> decode(reader& r, std::uint8_t version) {
         if (version < 2) return codec<message>::decode(r);
         reader type(r.bytes());
         if (crdt::detail::reads_signature_of<State>(type)) return codec<message>::decode(r);

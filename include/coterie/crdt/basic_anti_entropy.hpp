@@ -81,7 +81,7 @@ public:
     /// Errors: that of f; reused_dot; update_in_progress if it is called from f. Complexity: that of the change; for
     /// a type of your own, that of a copy and of `delta_since`.
     template <class F>
-    expected<void, crdt_errc> update(steady_time now, F&& f) {
+    [[nodiscard]] expected<void, crdt_errc> update(steady_time now, F&& f) {
         if (updates_ > 0) return unexpected(crdt_errc::update_in_progress);
         exchange_.make_room();
         const coterie::detail::counted_scope updating(updates_);
@@ -96,7 +96,7 @@ public:
     /// Merges a delta or a state, and sends it to the peers. Unlike `update`, it never copies the whole value.
     ///
     /// Errors: reused_dot; update_in_progress.
-    expected<void, crdt_errc> merge(steady_time now, State delta) {
+    [[nodiscard]] expected<void, crdt_errc> merge(steady_time now, State delta) {
         if (updates_ > 0) return unexpected(crdt_errc::update_in_progress);
         if (exchange_.has_reused_dot(delta)) return unexpected(crdt_errc::reused_dot);
         exchange_.make_room();
@@ -127,8 +127,8 @@ public:
     /// Takes a message from a peer: merges a delta and acknowledges it, or notes an acknowledgement.
     ///
     /// Errors: anti_entropy_errc.
-    expected<void, error> receive(const Address& from, const message& m, steady_time now,
-                                  output& out) {
+    [[nodiscard]] expected<void, error> receive(const Address& from, const message& m,
+                                                steady_time now, output& out) {
         // Otherwise two nodes that leave at once could hand over to each other.
         if (is_departing_ && detail::carries_delta(m)) return {};
         peer* const sender = exchange_.find(from);

@@ -68,7 +68,8 @@ public:
     ///
     /// Errors: invalid_amount if it is negative or not whole; counter_overflow if all that was ever put in does not fit
     /// 64 bits.
-    expected<bounded_counter, crdt_errc> increment(const Replica& r, detail::amount amount = 1) {
+    [[nodiscard]] expected<bounded_counter, crdt_errc> increment(const Replica& r,
+                                                                 detail::amount amount = 1) {
         if (!amount.is_count()) return unexpected(crdt_errc::invalid_amount);
         const std::uint64_t n = amount.magnitude();
         if (n > ~std::uint64_t{0} - put_in().saturated()) {
@@ -210,7 +211,7 @@ struct coterie::codec<coterie::crdt::bounded_counter<Replica>> {
         c.moved_.encode(w);
         c.taken_.encode(w);
     }
-    static expected<counter, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<counter, decode_error> decode(reader& r) {
         counter c;
         constexpr std::uint64_t most = ~std::uint64_t{0};
         auto moved = decltype(c.moved_)::decode(r, most);
@@ -245,7 +246,8 @@ struct coterie::codec<coterie::crdt::detail::quota_move<Replica>> {
         encode_to(w, m.from);
         encode_to(w, m.to);
     }
-    static expected<crdt::detail::quota_move<Replica>, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<crdt::detail::quota_move<Replica>, decode_error> decode(
+        reader& r) {
         auto from = r.value<Replica>();
         auto to = r.value<Replica>();
         return r.result(crdt::detail::quota_move<Replica>{std::move(from), std::move(to)});

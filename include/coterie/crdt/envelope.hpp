@@ -192,7 +192,7 @@ constexpr std::size_t memory_without_padding(std::size_t size) noexcept {
 
 /// Reads the bytes of an envelope before its checksum.
 template <class L>
-expected<L, decode_error> read_envelope(reader& r) {
+[[nodiscard]] expected<L, decode_error> read_envelope(reader& r) {
     for (const std::byte wanted : envelope_magic) {
         if (r.fixed<std::uint8_t>() != std::to_integer<std::uint8_t>(wanted))
             r.fail(decode_errc::invalid_value);
@@ -224,7 +224,8 @@ expected<L, decode_error> read_envelope(reader& r) {
 
 /// Reads back the envelope of a value, and pads it if `open` would not allow the memory. Errors: those of the decoder.
 template <class L>
-expected<void, decode_error> make_openable(std::vector<std::byte>& bytes, const L& value) {
+[[nodiscard]] expected<void, decode_error> make_openable(std::vector<std::byte>& bytes,
+                                                         const L& value) {
     const std::span<const std::byte> sealed(bytes.data(), bytes.size() - checksum_size);
     reader r(sealed, coterie::detail::stored_limits());
     if (!read_envelope<L>(r).has_value()) return unexpected(r.error());

@@ -131,7 +131,7 @@ struct codec<Register> {
         w.boolean(x.best_.has_value());
         if (x.best_.has_value()) encode_to(w, *x.best_);
     }
-    static expected<Register, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<Register, decode_error> decode(reader& r) {
         Register x;
         auto best = r.value<std::optional<typename Register::element>>();
         if (best.has_value() && r.count_memory(1, detail::held_bytes<typename Register::element>))

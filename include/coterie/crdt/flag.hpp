@@ -79,7 +79,7 @@ class marks : public causal_value<Derived, dot_values<nothing, Replica>, Replica
 protected:
     [[nodiscard]] bool is_marked() const noexcept { return !this->state_.store().is_empty(); }
 
-    expected<Derived, crdt_errc> mark(const Replica& r) {
+    [[nodiscard]] expected<Derived, crdt_errc> mark(const Replica& r) {
         const auto event = this->next_event(r);
         if (!event.has_value()) return unexpected(event.error());
         Derived delta = unmark();

@@ -65,7 +65,8 @@ public:
     ///
     /// Errors: invalid_amount if it is negative or not whole; counter_overflow if the replica's count, or the value,
     /// does not fit 64 bits.
-    expected<g_counter, crdt_errc> increment(const Replica& r, detail::amount amount = 1) {
+    [[nodiscard]] expected<g_counter, crdt_errc> increment(const Replica& r,
+                                                           detail::amount amount = 1) {
         expected<g_counter, crdt_errc> delta;
         if (!amount.is_count()) {
             delta = unexpected(crdt_errc::invalid_amount);
@@ -161,7 +162,7 @@ struct coterie::codec<coterie::crdt::g_counter<Replica>> {
     using counter = crdt::g_counter<Replica>;
 
     static void encode(writer& w, const counter& c) { c.counts_.encode(w); }
-    static expected<counter, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<counter, decode_error> decode(reader& r) {
         auto table = decltype(counter::counts_)::decode(r, ~std::uint64_t{0});
         if (!table.has_value()) return unexpected(table.error());
         counter c;

@@ -254,7 +254,7 @@ struct coterie::codec<coterie::crdt::g_set<T>> {
         for (const T& element : x) coterie::detail::encode_element(w, element);
     }
     /// Errors: invalid_value if elements are not in order.
-    static expected<crdt::g_set<T>, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<crdt::g_set<T>, decode_error> decode(reader& r) {
         auto elements = r.value<std::vector<T>>();
         (void)r.count_memory(elements.size(), 3 * sizeof(T));  // while a chunk grows
         if (!r.ok()) return unexpected(r.error());
@@ -275,7 +275,7 @@ struct coterie::codec<coterie::crdt::two_phase_set<T>> {
         encode_to(w, x.added_);
         encode_to(w, x.removed_);
     }
-    static expected<crdt::two_phase_set<T>, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<crdt::two_phase_set<T>, decode_error> decode(reader& r) {
         crdt::two_phase_set<T> x;
         x.added_ = r.value<crdt::g_set<T>>();
         x.removed_ = r.value<crdt::g_set<T>>();

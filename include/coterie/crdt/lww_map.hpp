@@ -334,7 +334,7 @@ struct coterie::codec<coterie::crdt::lww_map<Key, Value, Timestamp, Replica>> {
         }
     }
     /// Errors: invalid_value where keys are not in order.
-    static expected<map, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<map, decode_error> decode(reader& r) {
         map m;
         const std::size_t size = r.count(3);
         (void)r.count_memory(size, 3 * sizeof(typename map::row));  // while a chunk grows

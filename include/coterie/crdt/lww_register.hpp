@@ -152,7 +152,7 @@ struct coterie::codec<coterie::crdt::lww_register<T, Timestamp, Replica>> {
         encode_to(w, std::get<1>(*x.last_));
         encode_to(w, std::get<2>(*x.last_));
     }
-    static expected<value_type, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<value_type, decode_error> decode(reader& r) {
         value_type x;
         if (!r.boolean()) return r.result(std::move(x));
         auto timestamp = r.value<Timestamp>();

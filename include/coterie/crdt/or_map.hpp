@@ -113,7 +113,7 @@ public:
     /// Complexity: an lww_map is copied. A g_set or two_phase_set takes amortised O(sqrt n) while an earlier delta
     /// exists, and is copied if the map is nested or used by anti_entropy.
     template <class F>
-    expected<or_map, crdt_errc> update(const Replica& r, const Key& key, F&& f) {
+    [[nodiscard]] expected<or_map, crdt_errc> update(const Replica& r, const Key& key, F&& f) {
         expected<or_map, crdt_errc> delta;
         std::optional<crdt_errc> error;
         if (this->loan().refuses_change()) {
@@ -132,8 +132,8 @@ public:
     /// Errors: those of that update. Complexity: logarithmic in the keys, and in the replicas that have counted under the
     /// key. Like `update`, it is linear in these for the first count of `r`, near an overflow, and while the key has
     /// counts that 0.1.0 or a replicator of 0.3.0 has stored.
-    expected<or_map, crdt_errc> increment(const Replica& r, const Key& key,
-                                          detail::amount amount = 1)
+    [[nodiscard]] expected<or_map, crdt_errc> increment(const Replica& r, const Key& key,
+                                                        detail::amount amount = 1)
         requires detail::shareable<Value>
     {
         expected<or_map, crdt_errc> delta;
@@ -143,8 +143,8 @@ public:
     }
 
     /// Subtracts from the pn_counter of a key, in the same way.
-    expected<or_map, crdt_errc> decrement(const Replica& r, const Key& key,
-                                          detail::amount amount = 1)
+    [[nodiscard]] expected<or_map, crdt_errc> decrement(const Replica& r, const Key& key,
+                                                        detail::amount amount = 1)
         requires std::same_as<Value, pn_counter<Replica>>
     {
         expected<or_map, crdt_errc> delta;

@@ -54,14 +54,16 @@ public:
     ///
     /// Errors: invalid_amount if it is not whole; counter_overflow if all increments together, or all decrements, do
     /// not fit 64 bits.
-    expected<pn_counter, crdt_errc> increment(const Replica& r, detail::amount amount = 1) {
+    [[nodiscard]] expected<pn_counter, crdt_errc> increment(const Replica& r,
+                                                            detail::amount amount = 1) {
         return count(amount.is_negative() ? &pn_counter::down_ : &pn_counter::up_, r, amount);
     }
 
     /// Subtracts a number of any arithmetic type. A negative one counts as an increment. Returns: the delta.
     ///
     /// Errors: as increment.
-    expected<pn_counter, crdt_errc> decrement(const Replica& r, detail::amount amount = 1) {
+    [[nodiscard]] expected<pn_counter, crdt_errc> decrement(const Replica& r,
+                                                            detail::amount amount = 1) {
         return count(amount.is_negative() ? &pn_counter::up_ : &pn_counter::down_, r, amount);
     }
 
@@ -155,7 +157,7 @@ struct coterie::codec<coterie::crdt::pn_counter<Replica>> {
         encode_to(w, c.up_);
         encode_to(w, c.down_);
     }
-    static expected<counter, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<counter, decode_error> decode(reader& r) {
         counter c;
         c.up_ = r.value<crdt::g_counter<Replica>>();
         c.down_ = r.value<crdt::g_counter<Replica>>();

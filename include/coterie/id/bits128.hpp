@@ -32,7 +32,7 @@ using coterie::detail::mix64;
 using coterie::detail::store;
 
 /// Milliseconds since 1970 in the 48 bits that a ULID and a UUIDv7 have for them.
-constexpr expected<std::uint64_t, id_errc> unix_ms48(sys_milliseconds t) noexcept {
+[[nodiscard]] constexpr expected<std::uint64_t, id_errc> unix_ms48(sys_milliseconds t) noexcept {
     const auto since_epoch = t.time_since_epoch().count();
     if (since_epoch < 0) return unexpected(id_errc::before_epoch);
     const auto unix_ms = static_cast<std::uint64_t>(since_epoch);

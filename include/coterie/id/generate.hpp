@@ -110,7 +110,7 @@ inline constexpr auto next_or_restart = [](auto& ids) {
     return made;
 };
 
-expected<uuid, id_error> make_uuid_v4(auto& entropy) noexcept {
+[[nodiscard]] expected<uuid, id_error> make_uuid_v4(auto& entropy) noexcept {
     std::array<std::byte, 16> bytes{};
     if (!entropy.fill(bytes).has_value()) return unexpected(id_error{id_errc::no_entropy});
     return uuid::compose_v4(bytes);

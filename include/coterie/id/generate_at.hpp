@@ -51,15 +51,16 @@ template <coterie::detail::environment Environment, class Duration>
 namespace detail {
 
 struct entropy_of_this_thread {
-    static expected<void, entropy_errc> fill(std::span<std::byte> out) {
+    [[nodiscard]] static expected<void, entropy_errc> fill(std::span<std::byte> out) {
         return with_this_threads(&thread_generators::entropy,
                                  [out](os_entropy& entropy) { return entropy.fill(out); });
     }
 };
 
 template <class Id, class Entropy, class Duration, class Compose>
-expected<Id, id_error> compose_at(const Entropy& entropy, std::chrono::sys_time<Duration> t,
-                                  Compose compose) {
+[[nodiscard]] expected<Id, id_error> compose_at(const Entropy& entropy,
+                                                std::chrono::sys_time<Duration> t,
+                                                Compose compose) {
     std::array<std::byte, 10> random{};
     if (!entropy.fill(random).has_value()) return unexpected(id_error{id_errc::no_entropy});
     const auto made = compose(whole_milliseconds(t), random);

@@ -240,14 +240,14 @@ public:
     /// A generator remembers the leases of 8 worker ids. If it had more, a child cannot adopt any other worker id:
     /// make a new generator.
     /// Thread safety: none; call it while no other thread uses the generator.
-    expected<void, id_error> adopt(Lease lease)
+    [[nodiscard]] expected<void, id_error> adopt(Lease lease)
         requires(!std::is_reference_v<Lease>)
     {
         lease_ = std::move(lease);
         return adopt();
     }
     /// \copydoc adopt(Lease)
-    expected<void, id_error> adopt(Lease lease, Mark mark)
+    [[nodiscard]] expected<void, id_error> adopt(Lease lease, Mark mark)
         requires(!std::is_reference_v<Lease> && !std::is_reference_v<Mark>)
     {
         mark_ = std::move(mark);
@@ -256,9 +256,9 @@ public:
 
     /// Takes the new lease of a shared lease, after a call such as renewable_lease::replace. It does not notice a
     /// lease that was put there before a fork and not adopted.
-    expected<void, id_error> adopt();
+    [[nodiscard]] expected<void, id_error> adopt();
     /// \copydoc adopt()
-    expected<void, id_error> adopt(Mark mark)
+    [[nodiscard]] expected<void, id_error> adopt(Mark mark)
         requires(std::is_reference_v<Lease> && !std::is_reference_v<Mark>)
     {
         mark_ = std::move(mark);

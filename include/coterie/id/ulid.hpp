@@ -157,7 +157,8 @@ struct ulid_text {
     static constexpr auto write = write_ulid_text;
     static constexpr auto read = read_ulid_text;
 
-    static constexpr expected<bits128, parse_error> decode_lenient(std::string_view text) noexcept {
+    [[nodiscard]] static constexpr expected<bits128, parse_error> decode_lenient(
+        std::string_view text) noexcept {
         if (text.size() != size) return wrong_length(text.size(), size);
         return crockford_decode<crockford_aliases::i_l_o>(text);
     }

@@ -213,10 +213,12 @@ struct uuid_text {
     static constexpr auto write = write_uuid_text;
     static constexpr auto read = read_uuid_text;
 
-    static constexpr expected<bits128, parse_error> decode(std::string_view text) noexcept {
+    [[nodiscard]] static constexpr expected<bits128, parse_error> decode(
+        std::string_view text) noexcept {
         return uuid_decode(text, true, 0);
     }
-    static constexpr expected<bits128, parse_error> decode_lenient(std::string_view text) noexcept;
+    [[nodiscard]] static constexpr expected<bits128, parse_error> decode_lenient(
+        std::string_view text) noexcept;
 };
 
 constexpr expected<bits128, parse_error> uuid_text::decode_lenient(std::string_view text) noexcept {

@@ -85,15 +85,17 @@ public:
 
     /// See `swim`.
     void join(const std::string& peer, steady_time now, output& out);
-    expected<void, error> set_metadata(std::string metadata, steady_time now, output& out);
-    expected<void, error> broadcast(std::string_view payload, steady_time now, output& out);
+    [[nodiscard]] expected<void, error> set_metadata(std::string metadata, steady_time now,
+                                                     output& out);
+    [[nodiscard]] expected<void, error> broadcast(std::string_view payload, steady_time now,
+                                                  output& out);
     void run_on(const host_traits& host) { swim_.run_on(host); }
     static constexpr bool gossips_addresses = true;
 
     /// See `protocol` and `peer_protocol`.
     void start(steady_time now, output& out);
-    expected<void, error> receive(const std::string& from, const message& m, steady_time now,
-                                  output& out);
+    [[nodiscard]] expected<void, error> receive(const std::string& from, const message& m,
+                                                steady_time now, output& out);
     void tick(steady_time now, output& out);
     [[nodiscard]] std::optional<steady_time> next_deadline() const;
     void met(const std::string& peer, steady_time now, output& out);

@@ -86,19 +86,21 @@ public:
     /// that process if it still runs. A new process of that name joins like any other. Errors: unknown_member.
     /// A contact is tried even after its removal. A removed process joins again if it returns after `forget_after`, or
     /// after `max_removed` has displaced its removal.
-    expected<void, error> remove(std::string_view name, steady_time now, output& out);
+    [[nodiscard]] expected<void, error> remove(std::string_view name, steady_time now, output& out);
     /// Changes the metadata of this node, which all members see. Errors: too_large.
-    expected<void, error> set_metadata(std::string metadata, steady_time now, output& out);
+    [[nodiscard]] expected<void, error> set_metadata(std::string metadata, steady_time now,
+                                                     output& out);
     /// Sends a payload to all members. Nearly all get it, and each at most once. Members that join later do not get it.
     /// Errors: too_large; busy, if 64 others wait to be sent for the first time.
-    expected<void, error> broadcast(std::string_view payload, steady_time now, output& out);
+    [[nodiscard]] expected<void, error> broadcast(std::string_view payload, steady_time now,
+                                                  output& out);
 
     /// Adds the host's `boot` to that of the identity, and keeps messages within the host's limits.
     void run_on(const host_traits& host);
     /// See `protocol`.
     void start(steady_time now, output& out);
-    expected<void, error> receive(const std::string& from, const message& m, steady_time now,
-                                  output& out);
+    [[nodiscard]] expected<void, error> receive(const std::string& from, const message& m,
+                                                steady_time now, output& out);
     void tick(steady_time now, output& out);
     [[nodiscard]] std::optional<steady_time> next_deadline() const;
     /// The host gets the addresses of all members in `out.addresses`, and need not look them up.

@@ -299,7 +299,7 @@ struct coterie::codec<coterie::membership::swim_message> {
         w.varint(m.sequence());
         w.bytes(m.news());
     }
-    static expected<swim_message, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<swim_message, decode_error> decode(reader& r) {
         const auto tag = r.fixed<std::uint8_t>();
         const auto kind = static_cast<membership::swim_kind>(tag >> 1);
         if (kind > membership::swim_kind::state_answer) return r.fail(decode_errc::invalid_value);

@@ -71,7 +71,7 @@ constexpr std::uint64_t hash_of_name(std::string_view name, std::uint64_t seed) 
 }
 
 /// The nodes by name.
-inline expected<std::vector<node>, placement_errc> sorted(std::vector<node> nodes) {
+[[nodiscard]] inline expected<std::vector<node>, placement_errc> sorted(std::vector<node> nodes) {
     if (nodes.empty()) return unexpected(placement_errc::no_nodes);
     if (nodes.size() > std::numeric_limits<node_index>::max())
         return unexpected(placement_errc::too_large);

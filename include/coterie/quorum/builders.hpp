@@ -65,7 +65,7 @@ COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> grid(
 
 namespace detail {
 
-COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> subtree(
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> subtree(
     const std::vector<expression>& members, std::size_t arity, std::size_t root) {
     const std::size_t first = root * arity + 1;
     if (first >= members.size()) return members[root];

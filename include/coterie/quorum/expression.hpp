@@ -445,7 +445,7 @@ COTERIE_DETAIL_CONSTEXPR void expression::append_text(std::string& out, std::siz
 namespace detail {
 
 /// Members of weight 1 each.
-COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> unit_gate(
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> unit_gate(
     std::span<const expression> members, std::uint32_t threshold) {
     return expression::gate(members, std::vector<std::uint32_t>(members.size(), 1), threshold);
 }

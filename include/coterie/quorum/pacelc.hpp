@@ -62,7 +62,8 @@ public:
         std::span<const unsigned> replicas, delay within, delay across);
 
     /// Sets the delay between two zones, in both directions, or that within one zone. Errors: bad_network.
-    constexpr expected<void, pacelc_errc> set_delay(std::size_t a, std::size_t b, delay one_way);
+    [[nodiscard]] constexpr expected<void, pacelc_errc> set_delay(std::size_t a, std::size_t b,
+                                                                  delay one_way);
 
     /// Returns the number of zones.
     [[nodiscard]] constexpr std::size_t zones() const noexcept { return zones_; }

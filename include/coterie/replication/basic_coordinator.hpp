@@ -224,22 +224,24 @@ public:
 
     /// Reads a key. Returns: the number of the request, which its event `answered` repeats. Errors: not_sent.
     /// If the code of the key or the value throws, no request has begun, and `out` is as it was.
-    expected<std::uint64_t, not_sent> read(const Key& key, const read_options& options,
-                                           steady_time now, output& out) {
+    [[nodiscard]] expected<std::uint64_t, not_sent> read(const Key& key,
+                                                         const read_options& options,
+                                                         steady_time now, output& out) {
         return begin_request(key, options.timeout, now, out,
                              [&](request& q) { return begin_read(q, nullptr, options, now, out); });
     }
     /// Reads a key for a client that has seen the value `seen`. The read waits for replicas that know no less.
-    expected<std::uint64_t, not_sent> read_since(const Key& key, const Value& seen,
-                                                 const read_options& options, steady_time now,
-                                                 output& out) {
+    [[nodiscard]] expected<std::uint64_t, not_sent> read_since(const Key& key, const Value& seen,
+                                                               const read_options& options,
+                                                               steady_time now, output& out) {
         return begin_request(key, options.timeout, now, out,
                              [&](request& q) { return begin_read(q, &seen, options, now, out); });
     }
     /// Writes a key. Returns: as `read`.
-    expected<std::uint64_t, not_sent> write(const Key& key, const typename Value::update& update,
-                                            const write_options& options, steady_time now,
-                                            output& out);
+    [[nodiscard]] expected<std::uint64_t, not_sent> write(const Key& key,
+                                                          const typename Value::update& update,
+                                                          const write_options& options,
+                                                          steady_time now, output& out);
 
     /// Makes all later writes later than this time, unless it is so far ahead that some clock must be wrong.
     void observe(causality::hybrid_timestamp time) { clock_->observe(time); }
@@ -264,8 +266,8 @@ public:
     }
     /// As core/protocol.hpp asks.
     static void start(steady_time /*now*/, output& /*out*/) {}
-    expected<void, error> receive(const address& from, const message& m, steady_time now,
-                                  output& out);
+    [[nodiscard]] expected<void, error> receive(const address& from, const message& m,
+                                                steady_time now, output& out);
     void tick(steady_time now, output& out);
     [[nodiscard]] std::optional<steady_time> next_deadline() const noexcept { return due_; }
     [[nodiscard]] coordinator_status status() const {

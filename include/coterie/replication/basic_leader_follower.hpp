@@ -66,26 +66,26 @@ public:
     /// With an empty log it first waits until all have responded that they have none, unless the mode is asynchronous.
     /// Requires: no other node ever leads in this epoch, and the choice follows "Choosing a leader". Errors: outdated;
     /// taken, if the epoch has a leader, or this node has led in it before; no_state; behind.
-    result<void> lead(std::uint64_t epoch, steady_time now, output& out);
+    [[nodiscard]] result<void> lead(std::uint64_t epoch, steady_time now, output& out);
     /// Makes this node a follower of `leader`, which takes no entries of earlier epochs. Leave `leader` empty if it is
     /// not known yet: the leader itself tells it later. The event `joined` says when the epoch is on the disk. Errors:
     /// outdated, taken.
-    result<void> follow(std::uint64_t epoch, const std::string& leader, steady_time now,
-                        output& out);
+    [[nodiscard]] result<void> follow(std::uint64_t epoch, const std::string& leader,
+                                      steady_time now, output& out);
     /// Stops waiting for a follower before entries are acknowledged. The follower still gets the log. First make sure
     /// that nobody chooses it to lead. Errors: not_leader, unknown_node; other_mode, because a semi-synchronous leader
     /// waits for a certain follower only while it founds the cluster.
-    result<void> drop(std::string_view node, steady_time now, output& out);
+    [[nodiscard]] result<void> drop(std::string_view node, steady_time now, output& out);
     /// Counts a dropped follower or a new node again, once it responds that it has all acknowledged entries. Then the
     /// event `in_sync` comes, and the node may be chosen to lead. A new node joins `members()` on all nodes. Count it
     /// in n before you admit it. Errors: not_leader; unknown_node for this node itself.
     ///
     /// In synchronous mode, `in_sync` waits until all members that are not dropped have stored the new list. In semi-synchronous
     /// mode, a follower that has lost entries also counts again once k other followers, or all others, have accepted the leader.
-    result<void> admit(const std::string& node, steady_time now, output& out);
+    [[nodiscard]] result<void> admit(const std::string& node, steady_time now, output& out);
     /// Lets this asynchronous follower discard its whole log for the leader of `epoch`, which has begun with an empty one.
     /// It holds until the next call or restart. Errors: outdated; other_mode, in which such a follower has to be wiped.
-    result<void> accept_loss(std::uint64_t epoch, steady_time now, output& out);
+    [[nodiscard]] result<void> accept_loss(std::uint64_t epoch, steady_time now, output& out);
     /// Sets the nodes that get the log when this node leads the next time. Call it just before `lead`, which stores the
     /// list and sends it to them. Until then a restart or the list of a later leader replaces it, and `admit` extends it.
     void set_members(std::vector<std::string> members) {
@@ -98,7 +98,8 @@ public:
     /// Appends a command to the log. Later the event `acknowledged` or `unknown` tells what has become of it. Appends
     /// on one output become one record and one message to each follower. Returns: the index of the entry. Errors:
     /// not_leader, also during a graceful stop; busy; too_large.
-    result<std::uint64_t> append(std::span<const std::byte> command, steady_time now, output& out);
+    [[nodiscard]] result<std::uint64_t> append(std::span<const std::byte> command, steady_time now,
+                                               output& out);
     /// Calls `f(index, std::span<const std::byte> command)` for each entry that can be applied and was not, in order.
     /// Indexes have gaps where epochs begin. `f` must not call this object. Its result is ignored: each entry counts as
     /// applied. If `f` throws, the entry is not offered again, and `is_intact()` is false.
@@ -116,7 +117,8 @@ public:
     void save_snapshot(std::vector<std::byte> state, output& out);
     /// Sends the application's state after `applied()` to a follower: the answer to `snapshot_wanted`. Errors:
     /// not_leader, too_large, no_state.
-    result<void> send_snapshot(std::vector<std::byte> state, steady_time now, output& out);
+    [[nodiscard]] result<void> send_snapshot(std::vector<std::byte> state, steady_time now,
+                                             output& out);
     /// Loads the state that `snapshot_ready` has announced. Calls `load(std::span<const std::byte> state)`, which makes
     /// it the application's state and returns whether it could. Returns: false if `load` could not, or if the state is
     /// not needed any more. If `load` could not, the log stays as it is, and a follower asks its leader for a state.
@@ -159,7 +161,8 @@ public:
     void note_sender_version(std::uint8_t newest) noexcept { sender_has_tags_ = newest > 1; }
     /// See `persistent_protocol`, `stream_protocol`, `peer_protocol`.
     void start(steady_time now, output& out);
-    result<void> receive(const std::string& from, const message& m, steady_time now, output& out);
+    [[nodiscard]] result<void> receive(const std::string& from, const message& m, steady_time now,
+                                       output& out);
     void tick(steady_time now, output& out);
     [[nodiscard]] std::optional<steady_time> next_deadline() const noexcept;
     void restore(persist_token token, const snapshot& s);

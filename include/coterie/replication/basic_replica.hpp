@@ -270,8 +270,8 @@ public:
     }
     /// As core/protocol.hpp asks.
     void start(steady_time now, output& out);
-    expected<void, error> receive(const address& from, const message& m, steady_time now,
-                                  output& out);
+    [[nodiscard]] expected<void, error> receive(const address& from, const message& m,
+                                                steady_time now, output& out);
     void tick(steady_time now, output& out);
     [[nodiscard]] std::optional<steady_time> next_deadline() const;
     [[nodiscard]] replica_status status() const;

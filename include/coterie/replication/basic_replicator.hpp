@@ -90,8 +90,9 @@ public:
     /// Returns: the number that an event acknowledges.
     /// Errors: that of `change`; unreadable_value; update_in_progress if it is called from a `change`.
     template <class Change>
-    expected<std::uint64_t, crdt::crdt_errc> update(Change&& change, const update_options& options,
-                                                    steady_time now, output& out);
+    [[nodiscard]] expected<std::uint64_t, crdt::crdt_errc> update(Change&& change,
+                                                                  const update_options& options,
+                                                                  steady_time now, output& out);
     /// Acknowledges an update once it is durable here, however many replicas it has asked for.
     ///
     /// Returns: if the update was waiting for peers, a text that says how many have it on disk and in memory.
@@ -146,13 +147,13 @@ public:
     /// Takes the name of the node, its boot number and its limits.
     void run_on(const host_traits& host);
     /// See `recoverable_protocol`. Errors: a text that says why the bytes are no value of this type.
-    expected<void, std::string> restore(persist_token token, const snapshot& stored);
+    [[nodiscard]] expected<void, std::string> restore(persist_token token, const snapshot& stored);
     /// \copydoc restore
-    expected<void, std::string> replay(persist_token token, const record& stored);
+    [[nodiscard]] expected<void, std::string> replay(persist_token token, const record& stored);
     /// See `protocol`.
     void start(steady_time now, output& out);
-    expected<void, error> receive(const std::string& from, const message& m, steady_time now,
-                                  output& out);
+    [[nodiscard]] expected<void, error> receive(const std::string& from, const message& m,
+                                                steady_time now, output& out);
     void tick(steady_time now, output& out);
     void persisted(persist_token token, steady_time /*now*/, output& /*out*/) { durable_ = token; }
     [[nodiscard]] std::optional<steady_time> next_deadline() const noexcept;

@@ -89,7 +89,8 @@ public:
     ///
     /// Errors: ring_fixed; change_in_progress, if `view()` has a change or this node proposes another one; node_missing,
     /// from a repeated call, which then withdraws the proposal.
-    expected<void, error> propose_change(const placement::hash_ring& next, steady_time now);
+    [[nodiscard]] expected<void, error> propose_change(const placement::hash_ring& next,
+                                                       steady_time now);
     /// Proposes to abort the change of `view()`, until a view is chosen. Without a change it does nothing.
     void propose_abort(steady_time now);
     /// Stops proposing. Another node completes a proposal that it has accepted.
@@ -121,13 +122,13 @@ public:
     /// See `host::waits`. It lists the contacts and the nodes whose votes it has yet to recover.
     [[nodiscard]] std::vector<peer_wait> waits(steady_time now) const;
     /// As core/protocol.hpp asks.
-    expected<void, error> restore(persist_token token, const snapshot& stored);
-    expected<void, error> replay(persist_token token, const record& stored) {
+    [[nodiscard]] expected<void, error> restore(persist_token token, const snapshot& stored);
+    [[nodiscard]] expected<void, error> replay(persist_token token, const record& stored) {
         return restore(token, stored);
     }
     void start(steady_time now, output& out);
-    expected<void, error> receive(const address& from, const message& m, steady_time now,
-                                  output& out);
+    [[nodiscard]] expected<void, error> receive(const address& from, const message& m,
+                                                steady_time now, output& out);
     void persisted(persist_token token, steady_time now, output& out);
     void met(const address& peer, steady_time now, output& out);
     void tick(steady_time now, output& out);

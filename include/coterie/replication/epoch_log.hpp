@@ -251,7 +251,7 @@ struct coterie::codec<coterie::replication::epoch_log> {
         w.raw(x.bytes_);
     }
 
-    static expected<log, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<log, decode_error> decode(reader& r) {
         log x;
         x.base_ = r.varint();
         if (x.base_ > coterie::replication::max_log_number) (void)r.fail(decode_errc::out_of_range);

@@ -77,7 +77,7 @@ struct coterie::codec<coterie::replication::last_writer_wins<T>> {
     using value_type = replication::last_writer_wins<T>;
 
     static void encode(writer& w, const value_type& x) { encode_to(w, x.last_); }
-    static expected<value_type, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<value_type, decode_error> decode(reader& r) {
         value_type x;
         x.last_ = r.value<crdt::lww_register<std::optional<T>>>();
         return r.result(std::move(x));

@@ -108,7 +108,7 @@ struct coterie::codec<coterie::replication::lattice_value<State, Update>> {
         encode_to(w, x.changed_);
         encode_to(w, x.state_);
     }
-    static expected<value_type, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<value_type, decode_error> decode(reader& r) {
         value_type x;
         x.changed_ = r.value<causality::hybrid_timestamp>();
         x.state_ = r.value<State>();

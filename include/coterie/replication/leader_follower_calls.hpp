@@ -27,7 +27,7 @@ class append_call : public coterie::detail::call_type<std::uint64_t, leader_foll
 public:
     explicit append_call(std::vector<std::byte> command) : command_(std::move(command)) {}
 
-    expected<std::uint64_t, error> begin(auto& log, steady_time now, auto& out) {
+    [[nodiscard]] expected<std::uint64_t, error> begin(auto& log, steady_time now, auto& out) {
         // The log has its own copy, so this one does not wait for the acknowledgement.
         const auto index = log.append(std::exchange(command_, {}), now, out);
         if (index.has_value()) return index_ = *index;

@@ -38,7 +38,7 @@ struct coterie::codec<coterie::replication::shipping_members> {
         w.varint(x.admissions);
         codec<std::vector<std::string>>::encode(w, x.names);
     }
-    static expected<members, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<members, decode_error> decode(reader& r) {
         members x;
         x.epoch = r.varint();
         if (x.epoch == 0) return r.fail(decode_errc::invalid_value);

@@ -141,7 +141,7 @@ struct tagged_versions {
         return (x.*Log).origin().tag == 0 ? 1 : 2;
     }
     static void encode(writer& w, const T& x, std::uint8_t /*version*/) { codec<T>::encode(w, x); }
-    static expected<T, decode_error> decode(reader& r, std::uint8_t /*version*/) {
+    [[nodiscard]] static expected<T, decode_error> decode(reader& r, std::uint8_t /*version*/) {
         return codec<T>::decode(r);
     }
 };
@@ -170,7 +170,7 @@ struct coterie::codec<coterie::replication::shipping_message> {
         if (m.kind == kind::state) w.bytes(m.part);
         if (has_members) codec<members>::encode(w, m.members);
     }
-    static expected<message, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<message, decode_error> decode(reader& r) {
         message m;
         const unsigned what = r.fixed<std::uint8_t>();
         const bool has_tag = what >= tagged;
@@ -250,7 +250,8 @@ struct coterie::versioned_codec<coterie::replication::shipping_message> {
         }
         codec<message>::encode(w, older);
     }
-    static expected<message, decode_error> decode(reader& r, std::uint8_t /*version*/) {
+    [[nodiscard]] static expected<message, decode_error> decode(reader& r,
+                                                                std::uint8_t /*version*/) {
         return codec<message>::decode(r);
     }
 };
@@ -267,7 +268,7 @@ struct coterie::codec<coterie::replication::shipping_record> {
         coterie::replication::detail::encode_members_and_epoch(w, x);
         codec<coterie::replication::epoch_log>::encode(w, x.entries);
     }
-    static expected<record, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<record, decode_error> decode(reader& r) {
         record x;
         if (reader(r).varint() == coterie::replication::detail::commit_marker) {
             (void)r.varint();
@@ -293,7 +294,7 @@ struct coterie::codec<coterie::replication::shipping_snapshot> {
         codec<coterie::replication::epoch_log>::encode(w, x.log);
         w.bytes(x.state);
     }
-    static expected<snapshot, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<snapshot, decode_error> decode(reader& r) {
         snapshot x;
         coterie::replication::detail::decode_members_and_epoch(r, x);
         x.index = r.varint();

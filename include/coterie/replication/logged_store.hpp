@@ -39,8 +39,8 @@ class logged_store {
 public:
     /// Opens a store, or makes a new one. Errors: those of record_log::open; damaged, if a record is not of this store;
     /// unsupported_version, if the codec of a key or a value says so. A store that is refused is not changed.
-    static expected<logged_store, record_log_error> open(Files& files, std::string directory,
-                                                         const record_log_options& options = {}) {
+    [[nodiscard]] static expected<logged_store, record_log_error> open(
+        Files& files, std::string directory, const record_log_options& options = {}) {
         record_log_options deferred = options;
         deferred.defer_repair = true;
         auto log = record_log<Files>::open(files, std::move(directory), deferred);
@@ -51,28 +51,30 @@ public:
     }
 
     /// As `key_value_store` asks.
-    expected<bool, store_errc> get(std::uint64_t token, const Key& key, stored<Value>& into) const {
+    [[nodiscard]] expected<bool, store_errc> get(std::uint64_t token, const Key& key,
+                                                 stored<Value>& into) const {
         return all_.get(token, key, into);
     }
-    expected<void, store_errc> put(std::uint64_t token, const Key& key, const stored<Value>& what) {
+    [[nodiscard]] expected<void, store_errc> put(std::uint64_t token, const Key& key,
+                                                 const stored<Value>& what) {
         batch_.push_back({token, key, what});
         return {};
     }
-    expected<void, store_errc> erase(std::uint64_t token, const Key& key) {
+    [[nodiscard]] expected<void, store_errc> erase(std::uint64_t token, const Key& key) {
         batch_.push_back({token, key, std::nullopt});
         return {};
     }
-    expected<void, store_errc> set_mark(std::uint64_t n) {
+    [[nodiscard]] expected<void, store_errc> set_mark(std::uint64_t n) {
         next_mark_ = n;
         return {};
     }
     [[nodiscard]] std::uint64_t mark() const noexcept { return all_.mark(); }
-    expected<void, store_errc> set_label(const store_label& label) {
+    [[nodiscard]] expected<void, store_errc> set_label(const store_label& label) {
         next_label_ = label;
         return {};
     }
     [[nodiscard]] store_label label() const noexcept { return all_.label(); }
-    expected<void, store_errc> commit() {
+    [[nodiscard]] expected<void, store_errc> commit() {
         // The batch is taken first, so that it does not join the next one if a key or a value throws.
         const std::vector<change> batch = std::exchange(batch_, {});
         const std::uint64_t new_mark = std::exchange(next_mark_, all_.mark());
@@ -90,11 +92,11 @@ public:
         return all_.set_mark(new_mark);
     }
     template <class Visit>
-    expected<void, store_errc> scan(std::uint64_t first, std::uint64_t last, const Key* after,
-                                    Visit&& visit) const {
+    [[nodiscard]] expected<void, store_errc> scan(std::uint64_t first, std::uint64_t last,
+                                                  const Key* after, Visit&& visit) const {
         return all_.scan(first, last, after, visit);
     }
-    expected<void, store_errc> sync() {
+    [[nodiscard]] expected<void, store_errc> sync() {
         if (const auto done = log_.sync(); !done.has_value()) return code_of(done);
         if (logged_bytes_ < 2 * snapshot_bytes_ + least_log) return {};
         // A key or a value that has thrown will probably throw again, and must not fail every later sync.

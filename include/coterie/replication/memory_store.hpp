@@ -21,13 +21,15 @@ template <class Key, class Value>
 class memory_store {
 public:
     /// As `key_value_store` asks.
-    expected<bool, store_errc> get(std::uint64_t token, const Key& key, stored<Value>& into) const {
+    [[nodiscard]] expected<bool, store_errc> get(std::uint64_t token, const Key& key,
+                                                 stored<Value>& into) const {
         const auto at = all_.find(place_ref{token, &key});
         if (at == all_.end()) return false;
         into = at->second;
         return true;
     }
-    expected<void, store_errc> put(std::uint64_t token, const Key& key, const stored<Value>& what) {
+    [[nodiscard]] expected<void, store_errc> put(std::uint64_t token, const Key& key,
+                                                 const stored<Value>& what) {
         const auto at = all_.lower_bound(place_ref{token, &key});
         if (at != all_.end() && !order()(place_ref{token, &key}, at->first))
             at->second = stored<Value>(what);  // A copy that throws leaves the old value whole.
@@ -35,25 +37,25 @@ public:
             all_.emplace_hint(at, place(token, key), what);
         return {};
     }
-    expected<void, store_errc> erase(std::uint64_t token, const Key& key) {
+    [[nodiscard]] expected<void, store_errc> erase(std::uint64_t token, const Key& key) {
         if (const auto at = all_.find(place_ref{token, &key}); at != all_.end()) all_.erase(at);
         return {};
     }
-    expected<void, store_errc> set_mark(std::uint64_t n) {
+    [[nodiscard]] expected<void, store_errc> set_mark(std::uint64_t n) {
         mark_ = n;
         return {};
     }
     [[nodiscard]] std::uint64_t mark() const noexcept { return mark_; }
-    expected<void, store_errc> set_label(const store_label& label) {
+    [[nodiscard]] expected<void, store_errc> set_label(const store_label& label) {
         label_ = label;
         return {};
     }
     [[nodiscard]] store_label label() const noexcept { return label_; }
-    expected<void, store_errc> commit() { return {}; }
-    expected<void, store_errc> sync() { return {}; }
+    [[nodiscard]] expected<void, store_errc> commit() { return {}; }
+    [[nodiscard]] expected<void, store_errc> sync() { return {}; }
     template <class Visit>
-    expected<void, store_errc> scan(std::uint64_t first, std::uint64_t last, const Key* after,
-                                    Visit&& visit) const {
+    [[nodiscard]] expected<void, store_errc> scan(std::uint64_t first, std::uint64_t last,
+                                                  const Key* after, Visit&& visit) const {
         auto at = after != nullptr ? all_.upper_bound(place_ref{first, after})
                                    : all_.lower_bound(place_ref{first, nullptr});
         for (; at != all_.end() && at->first.first <= last; ++at)

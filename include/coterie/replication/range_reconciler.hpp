@@ -105,8 +105,9 @@ public:
     /// Begins to compare the items with tokens from `first` to `last` with those of a peer.
     /// Requires: first <= last; a range that goes over the end of the ring is two.
     /// Returns: the number of the reconciliation, which its events have. Errors: too_many.
-    expected<std::uint64_t, error> reconcile(const Address& peer, std::uint64_t first,
-                                             std::uint64_t last, steady_time now, output& out);
+    [[nodiscard]] expected<std::uint64_t, error> reconcile(const Address& peer, std::uint64_t first,
+                                                           std::uint64_t last, steady_time now,
+                                                           output& out);
     /// Ends a reconciliation without further events.
     void cancel(std::uint64_t reconciliation) {
         std::erase_if(running_, [=](const session& s) { return s.id == reconciliation; });
@@ -132,8 +133,8 @@ public:
         if (running_.empty()) next_ = coterie::detail::start_number({}, boot_, now);
     }
     /// Answers a question, or takes in an answer. Errors: malformed, other_cluster.
-    expected<void, error> receive(const Address& from, const message& m, steady_time now,
-                                  output& out);
+    [[nodiscard]] expected<void, error> receive(const Address& from, const message& m,
+                                                steady_time now, output& out);
     /// Repeats questions that are not answered, and goes on with what was too much at once.
     void tick(steady_time now, output& out);
     /// When that is to be done.

@@ -163,7 +163,7 @@ struct coterie::codec<coterie::replication::reconcile_message> {
         }
         w.bytes(m.records);
     }
-    static expected<message, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<message, decode_error> decode(reader& r) {
         message m{.is_answer = r.boolean(), .number = r.fixed<std::uint64_t>()};
         if (m.is_answer) {
             m.done = r.varint();

@@ -116,20 +116,22 @@ public:
               view, options, node.wall_clock()) {}
 
     /// Reads or writes a key: see basic_coordinator.
-    expected<std::uint64_t, not_sent> read(const Key& key, const read_options& options,
-                                           steady_time now, output& out) {
+    [[nodiscard]] expected<std::uint64_t, not_sent> read(const Key& key,
+                                                         const read_options& options,
+                                                         steady_time now, output& out) {
         return requests_.read(key, options, now, out);
     }
     /// \copydoc read
-    expected<std::uint64_t, not_sent> read_since(const Key& key, const Value& seen,
-                                                 const read_options& options, steady_time now,
-                                                 output& out) {
+    [[nodiscard]] expected<std::uint64_t, not_sent> read_since(const Key& key, const Value& seen,
+                                                               const read_options& options,
+                                                               steady_time now, output& out) {
         return requests_.read_since(key, seen, options, now, out);
     }
     /// \copydoc read
-    expected<std::uint64_t, not_sent> write(const Key& key, const typename Value::update& update,
-                                            const write_options& options, steady_time now,
-                                            output& out) {
+    [[nodiscard]] expected<std::uint64_t, not_sent> write(const Key& key,
+                                                          const typename Value::update& update,
+                                                          const write_options& options,
+                                                          steady_time now, output& out) {
         return requests_.write(key, update, options, now, out);
     }
 
@@ -222,8 +224,8 @@ public:
         requests_.start(now, out);
         integrity_.guard([&] { copies_.start(now, out); });
     }
-    expected<void, error> receive(const address& from, const message& m, steady_time now,
-                                  output& out) {
+    [[nodiscard]] expected<void, error> receive(const address& from, const message& m,
+                                                steady_time now, output& out) {
         return integrity_.guard([&] {
             // Both parts share one clock, and either may wait for it.
             if (m.is_about_clocks()) {

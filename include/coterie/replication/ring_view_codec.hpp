@@ -46,7 +46,7 @@ inline bool count_points(reader& r, const std::vector<placement::node>& nodes,
     return r.count_memory(static_cast<std::size_t>(points), 24 + 4 * std::size_t{options.copies});
 }
 
-inline expected<placement::hash_ring, decode_error> decode_ring(reader& r) {
+[[nodiscard]] inline expected<placement::hash_ring, decode_error> decode_ring(reader& r) {
     const placement::ring_options options{
         .copies = r.value<std::uint32_t>(), .points = r.value<std::uint32_t>(), .seed = r.varint()};
     constexpr std::size_t smallest_node = 12;
@@ -81,7 +81,7 @@ struct coterie::codec<coterie::replication::ring_view> {
         if (view.next() != nullptr) replication::detail::encode_ring(w, *view.next());
     }
 
-    static expected<replication::ring_view, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<replication::ring_view, decode_error> decode(reader& r) {
         if (r.version(1) == 0 && r.ok()) return r.fail(decode_errc::unsupported_version);
         const std::uint64_t settled = r.varint();
         auto now = replication::detail::decode_ring(r);

@@ -103,7 +103,7 @@ struct coterie::codec<coterie::replication::sibling_update<T>> {
         encode_to(w, x.seen);
         encode_to(w, x.value);
     }
-    static expected<value_type, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<value_type, decode_error> decode(reader& r) {
         value_type x;
         x.seen = r.value<causality::version_vector<>>();
         x.value = r.value<std::optional<T>>();
@@ -120,7 +120,7 @@ struct coterie::codec<coterie::replication::siblings<T>> {
         encode_to(w, x.changed_);
         encode_to(w, x.set_);
     }
-    static expected<value_type, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<value_type, decode_error> decode(reader& r) {
         value_type x;
         x.changed_ = r.value<causality::hybrid_timestamp>();
         x.set_ = r.value<causality::dotted_version_vector_set<T>>();

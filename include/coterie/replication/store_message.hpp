@@ -279,7 +279,7 @@ struct coterie::codec<coterie::replication::store_message<Key, Value>> {
         }
     }
 
-    static expected<message, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<message, decode_error> decode(reader& r) {
         using namespace replication;
         message m;
         m.request = r.varint();
@@ -357,7 +357,8 @@ struct coterie::versioned_codec<coterie::replication::store_message<Key, Value>>
     static void encode(writer& w, const message& m, std::uint8_t /*version*/) {
         codec<message>::encode(w, m);
     }
-    static expected<message, decode_error> decode(reader& r, std::uint8_t /*version*/) {
+    [[nodiscard]] static expected<message, decode_error> decode(reader& r,
+                                                                std::uint8_t /*version*/) {
         return codec<message>::decode(r);
     }
 };

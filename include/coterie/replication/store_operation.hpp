@@ -242,8 +242,9 @@ bool can_travel(const Value& value, const store_operation<Key, Value>& o,
 }
 
 template <class Key, replicated_value Value, class Store>
-expected<void, store_errc> change(Store& store, const store_operation<Key, Value>& o,
-                                  const hash_key& secret, store_result<Key, Value>& result) {
+[[nodiscard]] expected<void, store_errc> change(Store& store, const store_operation<Key, Value>& o,
+                                                const hash_key& secret,
+                                                store_result<Key, Value>& result) {
     stored<Value> now;
     const auto found = store.get(o.token, o.key, now);
     if (!found.has_value()) return unexpected(found.error());
@@ -288,8 +289,9 @@ expected<void, store_errc> change(Store& store, const store_operation<Key, Value
 }
 
 template <class Key, replicated_value Value, class Store>
-expected<void, store_errc> forget(Store& store, const store_operation<Key, Value>& o,
-                                  const hash_key& secret, store_result<Key, Value>& result) {
+[[nodiscard]] expected<void, store_errc> forget(Store& store, const store_operation<Key, Value>& o,
+                                                const hash_key& secret,
+                                                store_result<Key, Value>& result) {
     stored<Value> now;
     const auto found = store.get(o.token, o.key, now);
     if (!found.has_value()) return unexpected(found.error());
@@ -312,8 +314,9 @@ void collect(stored_entry<Key, Value> e, const decode_limits& limits,
 }
 
 template <class Key, replicated_value Value, class Store>
-expected<void, store_errc> scan_range(Store& store, const store_operation<Key, Value>& o,
-                                      store_result<Key, Value>& result) {
+[[nodiscard]] expected<void, store_errc> scan_range(Store& store,
+                                                    const store_operation<Key, Value>& o,
+                                                    store_result<Key, Value>& result) {
     std::vector<std::byte> payload;
     bool is_full = false;
     return store.scan(o.token, o.last, o.is_after_key ? &o.key : nullptr,
@@ -332,8 +335,9 @@ expected<void, store_errc> scan_range(Store& store, const store_operation<Key, V
 
 /// A token that fails, or that would make the result too large for a message, is left for an operation of its own.
 template <class Key, replicated_value Value, class Store>
-expected<void, store_errc> scan_tokens(Store& store, const store_operation<Key, Value>& o,
-                                       store_result<Key, Value>& result) {
+[[nodiscard]] expected<void, store_errc> scan_tokens(Store& store,
+                                                     const store_operation<Key, Value>& o,
+                                                     store_result<Key, Value>& result) {
     std::vector<std::byte> payload;
     for (const std::uint64_t wanted : o.tokens) {
         const std::size_t entries = result.entries.size(), bytes = result.bytes;
@@ -436,7 +440,7 @@ struct coterie::codec<coterie::replication::store_label> {
         encode_to(w, label.repaired);
         encode_to(w, label.purgeable);
     }
-    static expected<replication::store_label, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<replication::store_label, decode_error> decode(reader& r) {
         if (r.fixed<std::uint8_t>() != version) r.fail(decode_errc::unsupported_version);
         const replication::store_label label{.cluster_name = r.fixed<std::uint64_t>(),
                                              .first_ring = r.fixed<std::uint64_t>(),

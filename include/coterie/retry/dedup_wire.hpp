@@ -38,7 +38,7 @@ struct coterie::codec<coterie::retry::dedup_snapshot<Key>> {
     }
     /// Errors: invalid_value if keys are not in the order of their ages, or one comes twice; out_of_range for an
     /// invalid age. 0.1.0 allowed a key twice, and so does this decoder if the limits name that release.
-    static expected<snapshot, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<snapshot, decode_error> decode(reader& r) {
         snapshot x;
         (void)r.version(0);
         if (r.boolean()) x.forgotten_for = decode_age(r);

@@ -36,7 +36,8 @@ struct coterie::codec<coterie::retry::call_record<Result>> {
         w.boolean(x.was_abandoned);
     }
     /// Errors: invalid_value if a call was given up and has a result; unsupported_version.
-    static constexpr expected<retry::call_record<Result>, decode_error> decode(reader& r) {
+    [[nodiscard]] static constexpr expected<retry::call_record<Result>, decode_error> decode(
+        reader& r) {
         if (r.version(1) == 1) return r.result(read_fields(r, true));
         for (search layouts(r);;) {
             const bool has_since = search::layout(r) == wire_release::commit_ec43dc4;
@@ -79,7 +80,7 @@ struct coterie::codec<coterie::retry::call_ledger> {
         w.svarint(x.latest.time_since_epoch().count());
         w.varint(x.last_token);
     }
-    static constexpr expected<retry::call_ledger, decode_error> decode(reader& r) {
+    [[nodiscard]] static constexpr expected<retry::call_ledger, decode_error> decode(reader& r) {
         retry::call_ledger x;
         (void)r.version(0);
         x.horizon = steady_time(std::chrono::nanoseconds(r.svarint()));

@@ -83,7 +83,7 @@ template <class T, class E>
 struct result_traits<expected<T, E>> {
     static bool is_ok(const expected<T, E>& r) noexcept { return r.has_value(); }
     static const E& error(const expected<T, E>& r) noexcept { return r.error(); }
-    static expected<T, E> refused([[maybe_unused]] gate_kind by)
+    [[nodiscard]] static expected<T, E> refused([[maybe_unused]] gate_kind by)
         requires detail::refusable<E> || std::default_initializable<E>
     {
         if constexpr (detail::refusable<E>) {

@@ -65,7 +65,8 @@ class http_date_reader {
 public:
     explicit constexpr http_date_reader(std::string_view text) noexcept : text_(text) {}
 
-    constexpr expected<std::chrono::sys_seconds, parse_error> read(wall_time now) noexcept;
+    [[nodiscard]] constexpr expected<std::chrono::sys_seconds, parse_error> read(
+        wall_time now) noexcept;
 
 private:
     static constexpr std::array<std::string_view, 7> days{

@@ -30,8 +30,8 @@ namespace detail {
 
 /// Makes the attempts of a call_state, and sleeps between them. The last error is that of `Reported`.
 template <class Reported>
-constexpr retried<Reported> make_attempts(auto& call, auto& sleeper, auto& operation,
-                                          auto& classify) {
+[[nodiscard]] constexpr retried<Reported> make_attempts(auto& call, auto& sleeper, auto& operation,
+                                                        auto& classify) {
     using failed = Reported::error_type;
     if constexpr (std::is_default_constructible_v<failed>) {
         if (!call.begin_attempt()) return detail::refusal<failed>(call);

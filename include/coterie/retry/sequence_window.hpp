@@ -174,7 +174,8 @@ struct coterie::codec<coterie::retry::sequence_window<Retained>> {
         w.varint(x.epoch_);
         w.varint(x.next_);
     }
-    static constexpr expected<retry::sequence_window<Retained>, decode_error> decode(reader& r) {
+    [[nodiscard]] static constexpr expected<retry::sequence_window<Retained>, decode_error> decode(
+        reader& r) {
         retry::sequence_window<Retained> x;
         (void)r.version(0);
         x.epoch_ = r.varint();
@@ -205,7 +206,7 @@ struct coterie::codec<coterie::retry::producer_sequencer<Partition>> {
         }
     }
     /// Errors: invalid_value where partitions are not in order, or a sequence is zero.
-    static expected<sequencer, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<sequencer, decode_error> decode(reader& r) {
         (void)r.version(0);
         sequencer x(r.varint());
         const std::size_t size = r.count();

@@ -78,38 +78,40 @@ public:
     [[nodiscard]] const disk_profile& profile() const noexcept { return profile_; }
 
     /// Appends to a file, and creates it if needed. Errors: no_space, io_error; then nothing was written.
-    expected<void, file_errc> append(std::string_view file, std::span<const std::byte> data);
+    [[nodiscard]] expected<void, file_errc> append(std::string_view file,
+                                                   std::span<const std::byte> data);
 
     /// Replaces the content of a file, atomically and durably. Errors: as append.
     ///
     /// It works as a write to a second file, a sync, a rename and a sync of the directory.
-    expected<void, file_errc> replace(std::string_view file, std::span<const std::byte> data);
+    [[nodiscard]] expected<void, file_errc> replace(std::string_view file,
+                                                    std::span<const std::byte> data);
     /// Does the same without the last step. Until `sync_now`, a crash may bring the whole old content back.
-    expected<void, file_errc> replace_unsynced(std::string_view file,
-                                               std::span<const std::byte> data);
+    [[nodiscard]] expected<void, file_errc> replace_unsynced(std::string_view file,
+                                                             std::span<const std::byte> data);
 
     /// Returns the whole file as it is now; empty if there is none.
     [[nodiscard]] bytes read(std::string_view file) const;
 
     /// Reads from an offset, as many bytes as fit `into`. Returns: the number of bytes read. Errors: not_found.
-    expected<std::size_t, file_errc> read(std::string_view file, std::uint64_t offset,
-                                          std::span<std::byte> into) const;
+    [[nodiscard]] expected<std::size_t, file_errc> read(std::string_view file, std::uint64_t offset,
+                                                        std::span<std::byte> into) const;
 
     /// Shortens a file. Errors: not_found, io_error.
-    expected<void, file_errc> truncate(std::string_view file, std::uint64_t size);
+    [[nodiscard]] expected<void, file_errc> truncate(std::string_view file, std::uint64_t size);
     /// Removes a file. Errors: not_found, io_error.
-    expected<void, file_errc> remove(std::string_view file);
+    [[nodiscard]] expected<void, file_errc> remove(std::string_view file);
     /// Renames a file, and replaces a file that has the new name. Errors: not_found, io_error.
-    expected<void, file_errc> rename(std::string_view from, std::string_view to);
+    [[nodiscard]] expected<void, file_errc> rename(std::string_view from, std::string_view to);
 
     /// Makes the content of a file durable, at once in simulated time. Errors: not_found, io_error.
     ///
     /// A program that should wait as on a real disk calls node::sync, or waits for draw_sync_time().
-    expected<void, file_errc> sync(std::string_view file);
+    [[nodiscard]] expected<void, file_errc> sync(std::string_view file);
     /// Makes the names in a directory durable. Errors: io_error.
-    expected<void, file_errc> sync_directory(std::string_view directory);
+    [[nodiscard]] expected<void, file_errc> sync_directory(std::string_view directory);
     /// Does nothing: every directory exists and belongs to the machine.
-    expected<void, file_errc> take_directory(std::string_view) { return {}; }
+    [[nodiscard]] expected<void, file_errc> take_directory(std::string_view) { return {}; }
     /// Returns the files of a directory, in order.
     [[nodiscard]] expected<std::vector<file_entry>, file_errc> list(
         std::string_view directory) const;
@@ -119,8 +121,8 @@ public:
     [[nodiscard]] std::uint64_t position(std::string_view file) const;
 
     /// Makes the content and the name of a file durable, as of a position or as it is now. Errors: io_error.
-    expected<void, file_errc> sync_now(std::string_view file,
-                                       std::uint64_t up_to = ~std::uint64_t{0});
+    [[nodiscard]] expected<void, file_errc> sync_now(std::string_view file,
+                                                     std::uint64_t up_to = ~std::uint64_t{0});
 
     /// Returns how long the next sync takes.
     [[nodiscard]] std::chrono::nanoseconds draw_sync_time() { return profile_.sync.draw(random_); }

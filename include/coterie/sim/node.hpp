@@ -281,7 +281,7 @@ public:
     result_type operator()() const noexcept { return self_->random()(); }
     [[nodiscard]] static constexpr result_type min() noexcept { return rng::min(); }
     [[nodiscard]] static constexpr result_type max() noexcept { return rng::max(); }
-    expected<void, entropy_errc> fill(std::span<std::byte> out) const noexcept {
+    [[nodiscard]] expected<void, entropy_errc> fill(std::span<std::byte> out) const noexcept {
         return seeded_entropy(self_->random()()).fill(out);
     }
 

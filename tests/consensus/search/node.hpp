@@ -254,7 +254,7 @@ private:
     template <class F>
     void operate(steady_time now, F f) {
         call([&](replica& r, replica::output& out) {
-            r.with_log(now, out, [&](replica::raft_type& raft) { return f(raft, out); });
+            (void)r.with_log(now, out, [&](replica::raft_type& raft) { return f(raft, out); });
         });
     }
 

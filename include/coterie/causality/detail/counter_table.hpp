@@ -158,7 +158,7 @@ public:
 
     /// Errors: those of the parts; invalid_value where replicas are not in order, or a counter is zero;
     /// limit_exceeded where it is above `most`.
-    static expected<counter_table, decode_error> decode(reader& r, std::uint64_t most)
+    [[nodiscard]] static expected<counter_table, decode_error> decode(reader& r, std::uint64_t most)
         requires encodable<Replica>
     {
         expected<counter_table, decode_error> result;

@@ -94,7 +94,7 @@ public:
 
     /// Starts at a mark that was loaded. The logical part is used up: the next word is at the mark or after it,
     /// by the rule for a carry.
-    constexpr expected<beginning, clock_error> begin_at(const auto& loaded) {
+    [[nodiscard]] constexpr expected<beginning, clock_error> begin_at(const auto& loaded) {
         if (!loaded.has_value()) return unexpected(clock_error{clock_errc::mark_failed});
         const sys_milliseconds mark = *loaded;
         const std::int64_t count = mark.time_since_epoch().count();

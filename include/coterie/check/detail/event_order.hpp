@@ -181,7 +181,7 @@ public:
         : events_(events), is_indexed_(sort_by_index()) {}
 
     /// Returns: whether the times have changed the order.
-    expected<bool, recorded_error> sort() {
+    [[nodiscard]] expected<bool, recorded_error> sort() {
         pass_midnight(events_);
         const auto untimed = std::find_if(events_.begin(), events_.end(), lacks_time);
         if (times_ascend(events_)) {

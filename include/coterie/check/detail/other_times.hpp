@@ -93,8 +93,8 @@ private:
 /// Gives the events the times of another field, if they have none. That field loses its name, since it is not skipped.
 ///
 /// Returns: its name, or an empty one. Errors: a field that leaves the order in doubt.
-inline expected<std::string, recorded_error> take_other_times(std::vector<event_place>& events,
-                                                              std::vector<other_field>& fields) {
+[[nodiscard]] inline expected<std::string, recorded_error> take_other_times(
+    std::vector<event_place>& events, std::vector<other_field>& fields) {
     std::vector<const event_place*> clients(events.size());
     std::size_t count = 0;
     for (const event_place& e : events) {

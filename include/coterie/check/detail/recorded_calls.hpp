@@ -59,7 +59,7 @@ struct recorded_call {
 };
 
 /// The whole number that a call must have.
-inline parsed<std::int64_t> number_of(const recorded_call& c) {
+[[nodiscard]] inline parsed<std::int64_t> number_of(const recorded_call& c) {
     const recorded_value said = c.value.value_or(recorded_value());
     if (const auto x = said.number()) return *x;
     const bool is_number = said.text().find_first_not_of("-0123456789") == std::string::npos;
@@ -76,7 +76,7 @@ struct calls_of<register_with_value> {
     using input = register_with_value::input;
     using output = register_with_value::output;
 
-    static parsed<input> invoked(const recorded_call& c) {
+    [[nodiscard]] static parsed<input> invoked(const recorded_call& c) {
         static constexpr std::string_view names[] = {"read", "write", "cas", "get", "put"};
         const auto which = index_of(c.name, names);
         if (!which.has_value()) return unexpected(recorded_errc::unknown_call);
@@ -89,7 +89,7 @@ struct calls_of<register_with_value> {
         if (pair.size() != 2) return unexpected(recorded_errc::wrong_value);
         return input{in.kind, pair[1], pair[0]};
     }
-    static parsed<output> answered(const input& in, const recorded_call& c) {
+    [[nodiscard]] static parsed<output> answered(const input& in, const recorded_call& c) {
         if (in.kind == register_call::read) return output{c.value.value_or(recorded_value())};
         if (c.has_value() && invoked(c) != in) return unexpected(recorded_errc::wrong_operation);
         return output{.swapped = in.kind == register_call::cas};
@@ -104,7 +104,7 @@ struct calls_of<key_value_model> {
     using input = key_value_input;
     using output = std::string;
 
-    static parsed<input> invoked(const recorded_call& c) {
+    [[nodiscard]] static parsed<input> invoked(const recorded_call& c) {
         static constexpr std::string_view names[] = {"get", "put", "append"};
         const auto which = index_of(c.name, names);
         if (!which.has_value()) return unexpected(recorded_errc::unknown_call);
@@ -114,7 +114,7 @@ struct calls_of<key_value_model> {
         in.value = characters_of(*c.value);
         return in;
     }
-    static parsed<output> answered(const input& in, const recorded_call& c) {
+    [[nodiscard]] static parsed<output> answered(const input& in, const recorded_call& c) {
         std::string given = characters_of(c.value.value_or(recorded_value()));
         if (in.kind == key_value_call::get) return given;
         if (c.has_value() && given != in.value) return unexpected(recorded_errc::wrong_operation);
@@ -133,7 +133,7 @@ struct calls_of<whole_set_model<recorded_value>> {
     using input = whole_set_input<recorded_value>;
     using output = std::vector<recorded_value>;
 
-    static parsed<input> invoked(const recorded_call& c) {
+    [[nodiscard]] static parsed<input> invoked(const recorded_call& c) {
         static constexpr std::string_view names[] = {"read", "add", "remove", "broadcast"};
         const auto which = index_of(c.name, names);
         if (!which.has_value()) return unexpected(recorded_errc::unknown_call);
@@ -143,7 +143,7 @@ struct calls_of<whole_set_model<recorded_value>> {
         in.value = *c.value;
         return in;
     }
-    static parsed<output> answered(const input& in, const recorded_call& c) {
+    [[nodiscard]] static parsed<output> answered(const input& in, const recorded_call& c) {
         const recorded_value found = c.value.value_or(recorded_value());
         if (in.kind != whole_set_call::read && c.has_result())
             return unexpected(recorded_errc::wrong_operation);
@@ -162,7 +162,7 @@ struct calls_of<queue_model<recorded_value>> {
     using input = queue_input<recorded_value>;
     using output = std::optional<recorded_value>;
 
-    static parsed<input> invoked(const recorded_call& c) {
+    [[nodiscard]] static parsed<input> invoked(const recorded_call& c) {
         static constexpr std::string_view names[] = {"dequeue", "enqueue"};
         const auto which = index_of(c.name, names);
         if (!which.has_value()) return unexpected(recorded_errc::unknown_call);
@@ -170,7 +170,7 @@ struct calls_of<queue_model<recorded_value>> {
         if (!c.value.has_value()) return unexpected(recorded_errc::wrong_value);
         return input{queue_call::enqueue, *c.value};
     }
-    static parsed<output> answered(const input& in, const recorded_call& c) {
+    [[nodiscard]] static parsed<output> answered(const input& in, const recorded_call& c) {
         if (in.kind == queue_call::enqueue && c.has_result() && !c.reports_success())
             return unexpected(recorded_errc::wrong_operation);
         return in.kind == queue_call::dequeue && c.has_value() ? c.value : std::nullopt;
@@ -187,7 +187,7 @@ struct calls_of<counter_model> {
     using input = counter_input;
     using output = std::optional<std::int64_t>;
 
-    static parsed<input> invoked(const recorded_call& c) {
+    [[nodiscard]] static parsed<input> invoked(const recorded_call& c) {
         static constexpr std::string_view names[] = {"read", "add",       "increment", "inc",
                                                      "incr", "decrement", "dec",       "decr"};
         const auto which = index_of(c.name, names);
@@ -200,7 +200,7 @@ struct calls_of<counter_model> {
         const auto negative = static_cast<std::int64_t>(0 - static_cast<std::uint64_t>(*by));
         return input{counter_call::add, *which > 4 ? negative : *by};
     }
-    static parsed<output> answered(const input& in, const recorded_call& c) {
+    [[nodiscard]] static parsed<output> answered(const input& in, const recorded_call& c) {
         if (in.kind != counter_call::read) {
             if (c.has_result()) return unexpected(recorded_errc::wrong_operation);
             return std::nullopt;
@@ -224,13 +224,13 @@ struct calls_of<mutex_model> {
     using input = mutex_call;
     using output = bool;
 
-    static parsed<input> invoked(const recorded_call& c) {
+    [[nodiscard]] static parsed<input> invoked(const recorded_call& c) {
         static constexpr std::string_view names[] = {"acquire", "release", "lock", "unlock"};
         const auto which = index_of(c.name, names);
         if (!which.has_value()) return unexpected(recorded_errc::unknown_call);
         return static_cast<mutex_call>(*which % 2);
     }
-    static parsed<output> answered(input, const recorded_call& c) {
+    [[nodiscard]] static parsed<output> answered(input, const recorded_call& c) {
         if (may_be_refusal(c)) return unexpected(recorded_errc::wrong_value);
         return true;
     }
@@ -242,7 +242,7 @@ struct calls_of<lock_model> {
     using input = lock_input;
     using output = lock_output;
 
-    static parsed<input> invoked(const recorded_call& c) {
+    [[nodiscard]] static parsed<input> invoked(const recorded_call& c) {
         static constexpr std::string_view names[] = {"acquire", "release", "expire",
                                                      "use",     "lock",    "unlock"};
         const auto which = index_of(c.name, names);
@@ -253,7 +253,7 @@ struct calls_of<lock_model> {
         if (!token.has_value()) return unexpected(token.error());
         return input{kind, static_cast<std::uint64_t>(*token)};
     }
-    static parsed<output> answered(const input& in, const recorded_call& c) {
+    [[nodiscard]] static parsed<output> answered(const input& in, const recorded_call& c) {
         if (in.kind != lock_call::acquire) {
             if (may_be_refusal(c)) return unexpected(recorded_errc::wrong_value);
             return output{.granted = true};
@@ -273,7 +273,7 @@ struct calls_of<recorded_store> {
     using input = recorded_store::input;
     using output = recorded_store::output;
 
-    static parsed<input> invoked(const recorded_call& c) {
+    [[nodiscard]] static parsed<input> invoked(const recorded_call& c) {
         if (!c.value.has_value() || !c.value->is_sequence())
             return unexpected(recorded_errc::wrong_value);
         input steps;
@@ -286,7 +286,7 @@ struct calls_of<recorded_store> {
         }
         return steps;
     }
-    static parsed<output> answered(const input& in, const recorded_call& c) {
+    [[nodiscard]] static parsed<output> answered(const input& in, const recorded_call& c) {
         const auto steps = invoked(c);
         if (!steps.has_value()) return unexpected(steps.error());
         output found;
@@ -310,12 +310,12 @@ struct calls_of<recorded_objects<M>> {
     using input = recorded_objects<M>::input;
     using output = M::output;
 
-    static parsed<input> invoked(const recorded_call& c) {
+    [[nodiscard]] static parsed<input> invoked(const recorded_call& c) {
         auto in = calls_of<M>::invoked(c);
         if (!in.has_value()) return unexpected(in.error());
         return input{c.key, std::move(*in)};
     }
-    static parsed<output> answered(const input& in, const recorded_call& c) {
+    [[nodiscard]] static parsed<output> answered(const input& in, const recorded_call& c) {
         return calls_of<M>::answered(in.call, c);
     }
     static std::optional<output> refused(const input& in) { return calls_of<M>::refused(in.call); }

@@ -81,7 +81,7 @@ public:
 
     explicit backup_reader(Source& source) noexcept : source_(&source) {}
 
-    result<backup_head> read_head() {
+    [[nodiscard]] result<backup_head> read_head() {
         std::vector<std::byte> bytes;
         while (bytes.size() < backup_head_bytes) {
             const auto more = read();
@@ -112,7 +112,7 @@ public:
 
     /// Calls `take(rows)` for each frame. It returns a `result<void>`. Requires: the head was read.
     template <class Take>
-    result<backup_end> read_rows(Take take) {
+    [[nodiscard]] result<backup_end> read_rows(Take take) {
         using kind = row_receiver::frame::kind;
         for (;;) {
             const std::uint64_t offset = consumed();

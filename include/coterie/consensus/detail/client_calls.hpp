@@ -27,8 +27,8 @@ class submit_call : public coterie::detail::call_type<typename Machine::answer, 
 public:
     explicit submit_call(typename Machine::command command) : command_(std::move(command)) {}
 
-    expected<std::uint64_t, call_error<raft_errc>> begin(auto& state, steady_time now,
-                                                         auto& out) const {
+    [[nodiscard]] expected<std::uint64_t, call_error<raft_errc>> begin(auto& state, steady_time now,
+                                                                       auto& out) const {
         const auto number = state.submit(command_, now, out);
         if (number.has_value()) return *number;
         return this->not_applied(call_code_of(number.error()), number.error());
@@ -72,8 +72,8 @@ public:
         return waits_for_leader_ && why.cause.has_value() && *why.cause == raft_errc::no_leader;
     }
 
-    expected<std::uint64_t, call_error<raft_errc>> begin(auto& state, steady_time now,
-                                                         auto& out) const {
+    [[nodiscard]] expected<std::uint64_t, call_error<raft_errc>> begin(auto& state, steady_time now,
+                                                                       auto& out) const {
         const auto number = state.read(now, out);
         if (number.has_value()) return *number;
         // Any node may read, so the only leader that can be missing is that of the cluster.

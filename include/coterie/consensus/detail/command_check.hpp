@@ -35,7 +35,7 @@ public:
 
     /// Encodes a command and decodes it again. Errors: too_large, unreadable.
     template <class Command>
-    expected<void, raft_errc> operator()(const Command& c) {
+    [[nodiscard]] expected<void, raft_errc> operator()(const Command& c) {
         if constexpr (std::is_integral_v<Command>) return {};
         // If the buffer were cleared before its use, g++ 12 would warn at -O3 of an overflow that cannot happen.
         const coterie::detail::scope_exit clear([this] { bytes_.clear(); });

@@ -40,7 +40,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
 class disk_state {
 public:
     template <class R>
-    expected<void, decode_error> restore(R& r, const raft_snapshot& s);
+    [[nodiscard]] expected<void, decode_error> restore(R& r, const raft_snapshot& s);
     /// Requires: the log was replayed.
     template <class R>
     [[nodiscard]] std::string problem(R& r) const;

@@ -77,7 +77,7 @@ struct coterie::codec<coterie::consensus::detail::raft_notice> {
         }
     }
 
-    static expected<notice, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<notice, decode_error> decode(reader& r) {
         notice n;
         n.kind = read_up_to(r, consensus::detail::notice_kind::change_response);
         for (std::uint64_t* number : {&n.number, &n.start, &n.applied, &n.applied_term, &n.ticket,

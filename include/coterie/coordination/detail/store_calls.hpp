@@ -57,7 +57,7 @@ public:
     lock_call(std::vector<std::string> names, lock_options options)
         : names_(std::move(names)), options_(std::move(options)) {}
 
-    begun begin(auto& client, steady_time now, auto& out) {
+    [[nodiscard]] begun begin(auto& client, steady_time now, auto& out) {
         return client.lock_all(std::move(names_), std::move(options_), now, out);
     }
     static abandoned abandon(auto& client, std::uint64_t number, steady_time now, auto& out) {
@@ -77,7 +77,7 @@ class release_call : public store_call<call_effect::writes> {
 public:
     explicit release_call(std::uint64_t lock) : lock_(lock) {}
 
-    begun begin(auto& client, steady_time now, auto& out) const {
+    [[nodiscard]] begun begin(auto& client, steady_time now, auto& out) const {
         if (!client.holds(lock_, now))
             return not_applied(call_errc::failed, store_errc::refused, "the lock is not held");
         client.end(lock_, now, out);
@@ -97,7 +97,7 @@ class list_call : public store_call<call_effect::none> {
 public:
     explicit list_call(key_range keys) : keys_(std::move(keys)) {}
 
-    begun begin(auto& client, steady_time now, auto& out) {
+    [[nodiscard]] begun begin(auto& client, steady_time now, auto& out) {
         return client.read(std::move(keys_), now, out);
     }
 
@@ -110,7 +110,7 @@ public:
     commit_call(std::optional<std::uint64_t> lock, transaction t)
         : lock_(lock), transaction_(std::move(t)) {}
 
-    begun begin(auto& client, steady_time now, auto& out) {
+    [[nodiscard]] begun begin(auto& client, steady_time now, auto& out) {
         if (lock_.has_value()) return client.guarded(*lock_, std::move(transaction_), now, out);
         return client.commit(std::move(transaction_), now, out);
     }

@@ -160,7 +160,7 @@ struct fields_codec {
         out.finish();
     }
 
-    static expected<T, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<T, decode_error> decode(reader& r) {
         T x = T();
         x.coterie_fields()([&](auto&... fields) {
             [[maybe_unused]] field_reader in(r, defaults(), sizeof...(fields));

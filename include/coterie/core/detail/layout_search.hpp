@@ -109,7 +109,7 @@ private:
 
 /// Reads a value from all bytes that are left, in the layout of whichever release wrote them.
 template <class T>
-constexpr expected<T, decode_error> read_to_end(reader& r) {
+[[nodiscard]] constexpr expected<T, decode_error> read_to_end(reader& r) {
     for (layout_search search(r);;) {
         auto x = r.read<T>();
         (void)r.finish();

@@ -79,7 +79,7 @@ public:
     }
 
     /// Takes the directory. Returns: its files, whose names are durable.
-    log_result<std::vector<file_entry>> take() {
+    [[nodiscard]] log_result<std::vector<file_entry>> take() {
         auto done = files_->take_directory(directory_);
         // An earlier process may have ended between giving a file its name and this.
         if (done.has_value()) done = files_->sync_directory(directory_);
@@ -90,7 +90,8 @@ public:
     }
 
     /// Makes a new file with a header. Returns: its size.
-    log_result<std::uint64_t> make(const std::string& path, const log_file_header& header) {
+    [[nodiscard]] log_result<std::uint64_t> make(const std::string& path,
+                                                 const log_file_header& header) {
         const auto gone = files_->remove(path);
         if (!gone.has_value() && gone.error() != file_errc::not_found)
             return failed(path, gone.error());
@@ -101,8 +102,8 @@ public:
     }
 
     /// Adds all or nothing to a file of that size. Errors: no_space, files_failed.
-    log_result<void> put(const std::string& path, std::uint64_t& size,
-                         std::span<const std::byte> data) {
+    [[nodiscard]] log_result<void> put(const std::string& path, std::uint64_t& size,
+                                       std::span<const std::byte> data) {
         const auto done = files_->append(path, data);
         if (done.has_value()) {
             size += data.size();
@@ -115,14 +116,14 @@ public:
     }
 
     /// Makes a file durable. Errors: files_failed, also where the disk is full.
-    log_result<void> sync(const std::string& path) {
+    [[nodiscard]] log_result<void> sync(const std::string& path) {
         const auto done = files_->sync(path);
         if (!done.has_value()) return failed(path, done.error());
         return {};
     }
 
     /// Makes a new file durable and gives it its name. Where the disk is full it can be made again.
-    log_result<void> publish(const std::string& fresh, const std::string& path) {
+    [[nodiscard]] log_result<void> publish(const std::string& fresh, const std::string& path) {
         auto done = files_->sync(fresh);
         if (done.has_value()) done = files_->rename(fresh, path);
         if (done.has_value()) done = files_->sync_directory(directory_);

@@ -50,7 +50,7 @@ public:
 
     /// Reads the last whole entry. Damage is skipped: it costs no record, so it is no reason to refuse the log.
     /// Errors: unsupported_version, files_failed.
-    log_result<void> read(const log_files<Files>& files, std::uint64_t size) {
+    [[nodiscard]] log_result<void> read(const log_files<Files>& files, std::uint64_t size) {
         file_window<Files> file(files.files(), files.path(name), size);
         const auto salt = read_header(file, kind, 0);
         if (!salt.has_value() && salt.error().code == record_log_errc::damaged) return {};
@@ -79,7 +79,8 @@ public:
     }
 
     /// Adds a durable entry, with one sync where `replace` takes two. Errors: as replace.
-    log_result<void> commit(log_files<Files>& files, const log_progress& now, std::uint32_t salt) {
+    [[nodiscard]] log_result<void> commit(log_files<Files>& files, const log_progress& now,
+                                          std::uint32_t salt) {
         append(files, now, salt);
         if (const auto usable = files.usable(); !usable.has_value() || size_ == 0) return usable;
         return files.sync(files.path(name));
@@ -87,7 +88,8 @@ public:
 
     /// Replaces the file durably by one with a single entry. Without room or a descriptor the old file stays, and lags.
     /// Errors: files_failed.
-    log_result<void> replace(log_files<Files>& files, const log_progress& now, std::uint32_t salt) {
+    [[nodiscard]] log_result<void> replace(log_files<Files>& files, const log_progress& now,
+                                           std::uint32_t salt) {
         size_ = 0;
         const std::string fresh = files.path(new_name);
         auto size = files.make(fresh, {.kind = kind, .number = 0, .salt = salt});

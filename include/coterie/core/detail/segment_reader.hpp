@@ -35,7 +35,8 @@ public:
     [[nodiscard]] std::uint64_t size() const noexcept { return size_; }
 
     /// Some bytes, until the next call. Requires: the file has them. Errors: files_failed.
-    log_result<std::span<const std::byte>> view(std::uint64_t offset, std::size_t size) {
+    [[nodiscard]] log_result<std::span<const std::byte>> view(std::uint64_t offset,
+                                                              std::size_t size) {
         if (offset < begin_ || offset + size > begin_ + held_.size()) {
             constexpr std::size_t ahead = 256 * 1024;
             const std::uint64_t most = std::max(size, ahead);
@@ -51,7 +52,7 @@ public:
     }
 
     /// Fills `into`. Requires, and errors: as view.
-    log_result<void> read(std::uint64_t offset, std::span<std::byte> into) const {
+    [[nodiscard]] log_result<void> read(std::uint64_t offset, std::span<std::byte> into) const {
         const auto got = files_->read(path_, offset, into);
         if (got.has_value() && *got == into.size()) return {};
         return unexpected(
@@ -70,7 +71,8 @@ private:
 
 /// Checks the beginning of a file of a record log. Returns: its salt.
 template <file_system Files>
-log_result<std::uint32_t> read_header(file_window<Files>& file, char kind, std::uint64_t number) {
+[[nodiscard]] log_result<std::uint32_t> read_header(file_window<Files>& file, char kind,
+                                                    std::uint64_t number) {
     constexpr std::size_t size = log_file_header::size;
     if (file.size() < size) return log_error(record_log_errc::damaged, file.path());
     const auto bytes = file.view(0, size);
@@ -91,8 +93,8 @@ template <file_system Files>
 class segment_reader {
 public:
     /// Errors: damaged, unsupported_version, files_failed.
-    static log_result<segment_reader> open(Files& files, std::string path, std::uint64_t size,
-                                           std::uint64_t first) {
+    [[nodiscard]] static log_result<segment_reader> open(Files& files, std::string path,
+                                                         std::uint64_t size, std::uint64_t first) {
         file_window<Files> file(files, std::move(path), size);
         const auto salt = read_header(file, 'r', first);
         if (!salt.has_value()) return unexpected(salt.error());
@@ -101,7 +103,7 @@ public:
 
     /// The record `number()`, until the next call, and goes on to the one after it. Empty where no whole one stands:
     /// at the end, or before bytes that are damaged.
-    log_result<std::optional<std::span<const std::byte>>> next() {
+    [[nodiscard]] log_result<std::optional<std::span<const std::byte>>> next() {
         constexpr std::size_t header_size = record_frame::header_size;
         const std::optional<std::span<const std::byte>> none;
         while (file_.size() - offset_ >= header_size) {
@@ -130,7 +132,7 @@ public:
     }
 
     /// The same of a record that was there before. Errors: damaged, files_failed.
-    log_result<std::span<const std::byte>> next_whole() {
+    [[nodiscard]] log_result<std::span<const std::byte>> next_whole() {
         const auto found = next();
         if (!found.has_value()) return unexpected(found.error());
         const std::optional<std::span<const std::byte>>& record = *found;
@@ -142,7 +144,7 @@ public:
     /// file says that it is durable.
     ///
     /// Complexity: linear in the bytes.
-    log_result<std::uint64_t> find_synced() {
+    [[nodiscard]] log_result<std::uint64_t> find_synced() {
         constexpr std::size_t header_size = record_frame::header_size;
         // A frame has a number that so many bytes can have reached.
         const std::uint64_t last = number_ + (file_.size() - offset_) / header_size;

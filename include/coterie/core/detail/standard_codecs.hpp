@@ -38,7 +38,7 @@ struct number_codec {
     static constexpr void encode(writer& w, T x) {
         codec<Number>::encode(w, static_cast<Number>(x));
     }
-    static constexpr expected<T, decode_error> decode(reader& r) {
+    [[nodiscard]] static constexpr expected<T, decode_error> decode(reader& r) {
         return r.result(static_cast<T>(r.value<Number>()));
     }
 };
@@ -63,7 +63,7 @@ struct real_codec {
         return magnitude > Infinity ? Nan : bits;
     }
     static constexpr void encode(writer& w, Real x) { w.fixed(canonical(std::bit_cast<Bits>(x))); }
-    static constexpr expected<Real, decode_error> decode(reader& r) {
+    [[nodiscard]] static constexpr expected<Real, decode_error> decode(reader& r) {
         const Bits bits = r.fixed<Bits>();
         if (bits != canonical(bits)) return r.fail(decode_errc::invalid_value);
         return r.result(std::bit_cast<Real>(bits));
@@ -87,7 +87,7 @@ struct default_codec<Duration<Rep, Period>> {
     using type = Duration<Rep, Period>;
 
     static constexpr void encode(writer& w, const type& x) { codec<Rep>::encode(w, x.count()); }
-    static constexpr expected<type, decode_error> decode(reader& r) {
+    [[nodiscard]] static constexpr expected<type, decode_error> decode(reader& r) {
         return r.result(type(r.value<Rep>()));
     }
 };
@@ -103,7 +103,7 @@ struct default_codec<Time<Clock, Duration>> {
     static constexpr void encode(writer& w, const type& x) {
         codec<Duration>::encode(w, x.time_since_epoch());
     }
-    static constexpr expected<type, decode_error> decode(reader& r) {
+    [[nodiscard]] static constexpr expected<type, decode_error> decode(reader& r) {
         return r.result(type(r.value<Duration>()));
     }
 };
@@ -153,7 +153,7 @@ struct container_codec {
         }
     }
 
-    static expected<C, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<C, decode_error> decode(reader& r) {
         const std::size_t size = r.count();
         if (!count_memory(r, size)) return unexpected(r.error());
         C x;
@@ -263,7 +263,7 @@ struct default_codec<Tuple<T...>> {
             (codec<T>::encode(w, get<I>(x)), ...);
         }(std::index_sequence_for<T...>());
     }
-    static constexpr expected<Tuple<T...>, decode_error> decode(reader& r) {
+    [[nodiscard]] static constexpr expected<Tuple<T...>, decode_error> decode(reader& r) {
         // Braces evaluate their elements from left to right.
         return r.result(Tuple<T...>{r.value<T>()...});
     }
@@ -294,7 +294,7 @@ struct default_codec<Variant<T...>> {
             ((x.index() == I ? write(w, get<I>(x)) : void()), ...);
         }(std::index_sequence_for<T...>());
     }
-    static constexpr expected<type, decode_error> decode(reader& r) {
+    [[nodiscard]] static constexpr expected<type, decode_error> decode(reader& r) {
         const std::uint64_t index = r.varint();
         if (index >= sizeof...(T)) return r.fail(decode_errc::unsupported_version);
         return [&]<std::size_t... I>(std::index_sequence<I...>) {

@@ -60,7 +60,8 @@ using transaction = typename transaction_for<Value>::type;
 
 /// Calls `f(value)` within the transaction of that value. Returns: the delta, or the error of f.
 template <delta_lattice Value, class F>
-expected<Value, crdt_errc> apply_change(transaction<Value>& work, Value& value, F& f) {
+[[nodiscard]] expected<Value, crdt_errc> apply_change(transaction<Value>& work, Value& value,
+                                                      F& f) {
     if constexpr (lendable<Value>) {
         return work.call(f);
     } else {

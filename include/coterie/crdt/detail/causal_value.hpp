@@ -342,7 +342,7 @@ public:
 
     /// Calls `f(value)`, and merges a value that it returns. Returns: the delta of all of that, or an error.
     template <class F>
-    expected<Value, crdt_errc> call(F& f) {
+    [[nodiscard]] expected<Value, crdt_errc> call(F& f) {
         std::optional<Value> returned;
         const auto error =
             call_change(f, *value_, [&](Value&& x) { returned.emplace(std::move(x)); });
@@ -351,7 +351,7 @@ public:
     }
 
     /// Merges a value that the function has returned. Returns: the delta of all that was done, or an error.
-    expected<Value, crdt_errc> finish(const std::optional<Value>& returned = {}) {
+    [[nodiscard]] expected<Value, crdt_errc> finish(const std::optional<Value>& returned = {}) {
         log_.failed_move().rethrow_if_any();
         auto& state = causal_access::state(*value_);
         if (log_.has_whole()) {
@@ -418,7 +418,7 @@ void encode_causal(writer& w, const Value& value) {
 
 /// Reads the context, then the store, whose dots must all be in it, each once. `how` goes to the store's decoder.
 template <causal Value, class... How>
-expected<Value, decode_error> decode_causal(reader& r, const How&... how) {
+[[nodiscard]] expected<Value, decode_error> decode_causal(reader& r, const How&... how) {
     expected<Value, decode_error> value;
     auto& state = causal_access::state(*value);
     codec<typename Value::context_type>::decode_into(r, state.context);
@@ -449,7 +449,7 @@ template <crdt::detail::causal Value>
              crdt::detail::is_store_encodable<typename Value::store_type>)
 struct codec<Value> {
     static void encode(writer& w, const Value& value) { crdt::detail::encode_causal(w, value); }
-    static expected<Value, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<Value, decode_error> decode(reader& r) {
         return crdt::detail::decode_causal<Value>(r);
     }
 };

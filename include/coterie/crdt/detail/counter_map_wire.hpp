@@ -68,7 +68,7 @@ struct counter_map_codec {
         w.version(envelope_version);
         encode_causal(w, map);
     }
-    static expected<Map, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<Map, decode_error> decode(reader& r) {
         if (has_version(r)) {
             (void)r.fixed<std::uint16_t>();
             if (r.version(envelope_version) != envelope_version)
@@ -94,7 +94,7 @@ struct coterie::codec<coterie::crdt::detail::count_share<Counter>> {
         w.boolean(s.carried.has_value());
         if (s.carried.has_value()) encode_to(w, s.carried.read());
     }
-    static expected<share, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<share, decode_error> decode(reader& r) {
         share s = crdt::detail::decode_counts<Counter>(r);
         if (r.boolean()) {
             crdt::detail::decode_carried(r, s);

@@ -133,7 +133,8 @@ public:
     }
 
     [[nodiscard]] unexpected<error> refuse(error cause) noexcept;
-    expected<void, error> receive(Peer* sender, const message& m, steady_time now, Output& out);
+    [[nodiscard]] expected<void, error> receive(Peer* sender, const message& m, steady_time now,
+                                                Output& out);
     void tick(steady_time now, Output& out);
     /// Sends a peer the state, or all that it lacks of that.
     template <class Delta>

@@ -77,7 +77,8 @@ COTERIE_DETAIL_COMPARE(std::optional, found_value)
 /// Encodes it as a std::optional.
 template <coterie::encodable Value>
 struct coterie::codec<coterie::crdt::detail::found_value<Value>> : codec<std::optional<Value>> {
-    static expected<crdt::detail::found_value<Value>, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<crdt::detail::found_value<Value>, decode_error> decode(
+        reader& r) {
         return r.result(crdt::detail::found_value<Value>(r.value<std::optional<Value>>()));
     }
 };

@@ -15,7 +15,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::id::detail {
 using coterie::detail::blob;
 
 template <class Id, std::size_t Size>
-expected<Id, parse_error> id_of_blob(const void* data, std::size_t size) noexcept {
+[[nodiscard]] expected<Id, parse_error> id_of_blob(const void* data, std::size_t size) noexcept {
     if (size != Size) return wrong_length(size, Size);
     return Id::from_bytes(
         std::span<const std::byte, Size>(static_cast<const std::byte*>(data), Size));

@@ -69,7 +69,8 @@ constexpr void crockford_encode(const bits128& bits, std::span<char, crockford_s
 
 /// Reads 26 characters; the length is right.
 template <crockford_aliases Aliases>
-constexpr expected<bits128, parse_error> crockford_decode(std::string_view text) noexcept {
+[[nodiscard]] constexpr expected<bits128, parse_error> crockford_decode(
+    std::string_view text) noexcept {
     const auto value = [text](std::size_t i) -> std::uint64_t {
         return crockford_values<Aliases>[static_cast<unsigned char>(text[i])];
     };

@@ -64,8 +64,9 @@ constexpr void uuid_encode(const bits128& bits, std::span<char, uuid_size> out) 
 
 /// Reads 32 digits, with hyphens between their groups or in one piece; the length is right.
 /// Positions in errors are counted from `offset`.
-constexpr expected<bits128, parse_error> uuid_decode(std::string_view text, bool hyphens,
-                                                     std::size_t offset) noexcept {
+[[nodiscard]] constexpr expected<bits128, parse_error> uuid_decode(std::string_view text,
+                                                                   bool hyphens,
+                                                                   std::size_t offset) noexcept {
     const auto value = [text](std::size_t at) -> std::uint64_t {
         return hex_values[static_cast<unsigned char>(text[at])];
     };

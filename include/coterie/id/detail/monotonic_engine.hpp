@@ -61,7 +61,7 @@ public:
 
     /// The next number, without waiting.
     template <class Shape>
-    expected<typename Shape::id, id_error> try_next() noexcept {
+    [[nodiscard]] expected<typename Shape::id, id_error> try_next() noexcept {
         const auto now = clock_.now();
         state* const s = state_.get();
         if (s != nullptr && in_window(*s, now)) [[likely]] {
@@ -73,7 +73,7 @@ public:
 
     /// The next number, after waiting where the policy says so.
     template <class Shape>
-    expected<typename Shape::id, id_error> next() {
+    [[nodiscard]] expected<typename Shape::id, id_error> next() {
         // The way of almost all calls once more, so that the id is built where it is returned.
         const auto now = clock_.now();
         state* const s = state_.get();
@@ -86,7 +86,7 @@ public:
 
     /// Fills `out`, on one reading of the clock for as many as its unit has.
     template <class Shape>
-    expected<void, id_error> next_n(std::span<typename Shape::id> out) {
+    [[nodiscard]] expected<void, id_error> next_n(std::span<typename Shape::id> out) {
         for (std::size_t i = 0; i < out.size();) {
             const auto first = next<Shape>();
             if (!first.has_value()) return unexpected(first.error());

@@ -28,14 +28,15 @@ namespace coterie::inline COTERIE_DETAIL_ABI::id::detail {
 
 /// The id of bits that were read, or the error.
 template <class Id>
-constexpr expected<Id, parse_error> id_of(const expected<bits128, parse_error>& bits) noexcept {
+[[nodiscard]] constexpr expected<Id, parse_error> id_of(
+    const expected<bits128, parse_error>& bits) noexcept {
     if (!bits.has_value()) return unexpected(bits.error());
     return Id::from_words(bits->high, bits->low);
 }
 
 /// Reads a text strictly.
 template <class Id, class Text>
-constexpr expected<Id, parse_error> parse_id(std::string_view text) noexcept {
+[[nodiscard]] constexpr expected<Id, parse_error> parse_id(std::string_view text) noexcept {
     if (text.size() != Text::size) return wrong_length(text.size(), Text::size);
     if (!std::is_constant_evaluated()) {
         if (bits128 fast; Text::read(text, fast, best_text_level()))

@@ -95,7 +95,7 @@ struct coterie::versioned_codec<coterie::membership::detail::resolver_message> {
         if (const auto* const body = std::get_if<roster_message>(&m.body))
             codec<roster_message>::encode(w, *body);
     }
-    static expected<message, decode_error> decode(reader& r, std::uint8_t version) {
+    [[nodiscard]] static expected<message, decode_error> decode(reader& r, std::uint8_t version) {
         if (version == 1) return r.result(message{r.value<membership::swim_message>()});
         auto body = r.value<roster_message>();
         if (body.kind > membership::detail::roster_kind::chosen)

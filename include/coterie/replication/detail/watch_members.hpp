@@ -23,9 +23,8 @@ namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 /// Calls `on_verdict(name, state)` when a member comes or goes. It shares the `swim` or `split_brain_resolver` that the
 /// host runs as "members", or else adds a `swim` with these options. Returns: the members, for the life of the host.
 template <class OnVerdict>
-expected<const membership::member_list*, host_error> watch_members(host& node,
-                                                                   membership::swim_options options,
-                                                                   OnVerdict on_verdict) {
+[[nodiscard]] expected<const membership::member_list*, host_error> watch_members(
+    host& node, membership::swim_options options, OnVerdict on_verdict) {
     constexpr std::string_view name = "members";
     const auto on_gossip = [on_verdict](const membership::swim_event& e) {
         using kind = membership::swim_event_kind;

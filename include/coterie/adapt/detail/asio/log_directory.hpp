@@ -30,7 +30,7 @@ public:
 };
 
 /// A log of the user's own may throw. What it has written is then unknown, as after any error of a disk.
-inline expected<void, record_log_error> write_and_sync(group_commit& group) {
+[[nodiscard]] inline expected<void, record_log_error> write_and_sync(group_commit& group) {
     expected<void, record_log_error> result;
     const auto write = [&] {
         result = group.write();
@@ -48,8 +48,8 @@ inline expected<void, record_log_error> write_and_sync(group_commit& group) {
 class log_directory {
 public:
     /// Opens the log of a protocol, made by `new`.
-    expected<any_record_log*, host_error> open_log(const asio_host_options& options,
-                                                   const std::string& protocol_name);
+    [[nodiscard]] expected<any_record_log*, host_error> open_log(const asio_host_options& options,
+                                                                 const std::string& protocol_name);
     [[nodiscard]] bool is_locked() const noexcept { return is_locked_; }
 
 private:

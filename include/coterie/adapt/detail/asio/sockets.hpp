@@ -126,8 +126,9 @@ struct bound_sockets {
 };
 
 /// Binds both, or only the acceptor. Port 0 stands for one that is free for both.
-inline expected<bound_sockets, asio_error_code> bind(const strand& on, const udp::endpoint& at,
-                                                     bool is_tcp_only) {
+[[nodiscard]] inline expected<bound_sockets, asio_error_code> bind(const strand& on,
+                                                                   const udp::endpoint& at,
+                                                                   bool is_tcp_only) {
     constexpr int tries = 16;
     asio_error_code error;
     for (int i = 0; i < tries; ++i) {

@@ -49,9 +49,9 @@ public:
     ~call_claims() { [[maybe_unused]] const auto stored = store_responses(); }
 
     /// `had_fingerprint` tells whether another fingerprint in the file is that of the same request.
-    expected<claim, sqlite_call_error> begin(std::string_view key, std::uint64_t fingerprint,
-                                             callback<bool(std::uint64_t)> had_fingerprint,
-                                             std::chrono::nanoseconds uptime) {
+    [[nodiscard]] expected<claim, sqlite_call_error> begin(
+        std::string_view key, std::uint64_t fingerprint,
+        callback<bool(std::uint64_t)> had_fingerprint, std::chrono::nanoseconds uptime) {
         if (key.empty() || key.size() > max_key_bytes) return fail(sqlite_call_errc::bad_key);
         const auto is_stored = store_responses();
         const steady_time now = time_at(uptime);
@@ -88,9 +88,10 @@ public:
     }
 
     /// Stores the response of a claim. If that fails, the response stays in memory for the next attempt.
-    expected<void, sqlite_call_error> complete(std::string_view key, std::uint64_t token,
-                                               std::string response,
-                                               std::chrono::nanoseconds uptime) {
+    [[nodiscard]] expected<void, sqlite_call_error> complete(std::string_view key,
+                                                             std::uint64_t token,
+                                                             std::string response,
+                                                             std::chrono::nanoseconds uptime) {
         // SQLite would never take such a row. An empty response cannot be decoded, but keeps the work from running again.
         if (response.size() > max_response_bytes) response.clear();
         const auto own = in_flight_.find(key);

@@ -36,7 +36,8 @@ public:
     using outcome = expected<void, sqlite_error>;
 
     /// Opens a file or creates one. Complexity: linear in the file.
-    static expected<call_file, sqlite_error> open(const std::string& path, const char* vfs) {
+    [[nodiscard]] static expected<call_file, sqlite_error> open(const std::string& path,
+                                                                const char* vfs) {
         auto rows = sqlite_rows::open_as(application, path,
                                          {.log_bytes = checkpoint_bytes, .vfs = vfs}, nullptr);
         if (!rows.has_value()) return unexpected(std::move(rows.error()));
@@ -49,7 +50,7 @@ public:
     /// Returns the latest time in the file when it was opened.
     [[nodiscard]] steady_time latest() const noexcept { return latest_; }
 
-    expected<std::optional<record>, sqlite_error> find(std::string_view key) {
+    [[nodiscard]] expected<std::optional<record>, sqlite_error> find(std::string_view key) {
         const auto token = token_of(key);
         if (!token.has_value()) return unexpected(token.error());
         if (*token == 0) return std::nullopt;
@@ -60,7 +61,7 @@ public:
     }
 
     /// Stores a claim, and sets its token. Fails unless this call and `others` in flight have room for their responses.
-    outcome claim(std::string_view key, record& claimed, std::size_t others) {
+    [[nodiscard]] outcome claim(std::string_view key, record& claimed, std::size_t others) {
         const auto calls = static_cast<std::int64_t>(others) + 1;
         const int reserved = space_.reserve(*rows_.file_, claim_bytes + calls * response_bytes);
         if (reserved != SQLITE_OK) return rows_.fail(reserved);
@@ -68,7 +69,7 @@ public:
     }
 
     /// Stores the record of a call that has ended.
-    outcome complete(std::string_view key, record& done) {
+    [[nodiscard]] outcome complete(std::string_view key, record& done) {
         // A call that ran for longer than it is remembered has lost its place in the list.
         if (done.token < first_token_) return append(key, done);
         int result = rows_.begin();

@@ -65,9 +65,9 @@ public:
 
     /// Locks a file and checks whose it is, or creates one. The caller then checks the rows, and calls `accept`. Until
     /// then the file is not changed. A reader needs no `accept`.
-    outcome open(const sqlite_schema& schema, const sqlite_settings& settings);
+    [[nodiscard]] outcome open(const sqlite_schema& schema, const sqlite_settings& settings);
     /// Gives a file without a version this one, and switches to the write-ahead log.
-    outcome accept(int version);
+    [[nodiscard]] outcome accept(int version);
     /// Returns the version at `open`, or 0 for a new file or a restored dump.
     [[nodiscard]] int version() const noexcept { return version_; }
     [[nodiscard]] const std::string& path() const noexcept { return path_; }
@@ -80,7 +80,8 @@ public:
     [[nodiscard]] sqlite_statement prepare(const char* sql) const noexcept {
         return {connection_.get(), sql};
     }
-    outcome prepare(std::initializer_list<std::pair<sqlite_statement*, const char*>> all) const {
+    [[nodiscard]] outcome prepare(
+        std::initializer_list<std::pair<sqlite_statement*, const char*>> all) const {
         for (const auto& [statement, sql] : all) {
             *statement = prepare(sql);
             if (!*statement) return fail();
@@ -95,7 +96,7 @@ public:
         return ::sqlite3_get_autocommit(connection_.get()) == 0;
     }
     /// Runs a check such as "PRAGMA quick_check(1)". Complexity: linear in the file.
-    outcome run_check(const char* pragma) const;
+    [[nodiscard]] outcome run_check(const char* pragma) const;
     [[nodiscard]] page_checksums& checksums() noexcept { return connection_.checksums(); }
     [[nodiscard]] read_ahead& ahead() const noexcept { return connection_.ahead(); }
 

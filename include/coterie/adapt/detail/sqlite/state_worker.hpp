@@ -67,7 +67,7 @@ public:
             folder_.remove_old_state();
         });
     }
-    expected<report, sqlite_error> poll();
+    [[nodiscard]] expected<report, sqlite_error> poll();
 
 private:
     static constexpr std::size_t most_waiting_bytes = std::size_t{4} << 20;

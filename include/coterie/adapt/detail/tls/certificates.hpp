@@ -37,7 +37,8 @@ inline unexpected<tls_error> refuse_tls_file(tls_errc code, const std::string& p
 }
 
 /// Makes a context for both ends of connections.
-inline expected<std::shared_ptr<SSL_CTX>, tls_error> read_tls_files(const tls_options& files) {
+[[nodiscard]] inline expected<std::shared_ptr<SSL_CTX>, tls_error> read_tls_files(
+    const tls_options& files) {
     using enum tls_errc;
     ERR_clear_error();
     std::shared_ptr<SSL_CTX> made(SSL_CTX_new(TLS_method()), SSL_CTX_free);

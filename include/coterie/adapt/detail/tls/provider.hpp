@@ -57,7 +57,7 @@ public:
     /// Says that connections will have this role. Reloads then keep the key usage that it needs.
     virtual void use_as(tls_role role) = 0;
     /// Checks that the certificate is that of a node. Reloads then check the same.
-    virtual expected<void, tls_error> use_for_node(const std::string& name) = 0;
+    [[nodiscard]] virtual expected<void, tls_error> use_for_node(const std::string& name) = 0;
 };
 
 /// Begins a TLS connection. Returns null without a context.

@@ -185,8 +185,8 @@ public:
 
     explicit zookeeper_protocol(zookeeper_client& client) : client_(&client) {}
 
-    expected<void, error> receive(const address& /*from*/, const message& m, steady_time now,
-                                  output& out) {
+    [[nodiscard]] expected<void, error> receive(const address& /*from*/, const message& m,
+                                                steady_time now, output& out) {
         client_->receive(message(m), now);
         tell(out);
         return {};

@@ -65,7 +65,7 @@ public:
           quorum_(options.read_replicas),
           peer_(std::move(peer)) {}
 
-    request begin(auto& replica, steady_time now, auto& out) {
+    [[nodiscard]] request begin(auto& replica, steady_time now, auto& out) {
         if (!quorum_.is_reached(replica)) return unexpected(error{.code = call_errc::timed_out});
         const auto update = [&](auto&& change) -> request {
             const auto number = replica.update(change, options_, now, out);

@@ -55,8 +55,8 @@ public:
     [[nodiscard]] const log_header& header() const noexcept { return stored_; }
 
     /// Merges a stored entry into a state.
-    expected<void, std::string> read(persist_token token, const log_entry& entry, bool is_snapshot,
-                                     shared& state) {
+    [[nodiscard]] expected<void, std::string> read(persist_token token, const log_entry& entry,
+                                                   bool is_snapshot, shared& state) {
         reader r(entry.bytes, coterie::detail::stored_limits());
         if (r.boolean()) {
             if (!crdt::detail::reads_signature_of<State>(r))
@@ -145,7 +145,7 @@ struct coterie::codec<coterie::replication::detail::log_entry> {
     using entry = replication::detail::log_entry;
 
     static void encode(writer& w, const entry& x) { w.raw(x.bytes); }
-    static expected<entry, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<entry, decode_error> decode(reader& r) {
         const auto bytes = r.raw(r.remaining());
         return r.result(entry{{bytes.begin(), bytes.end()}});
     }
@@ -160,5 +160,7 @@ struct coterie::versioned_codec<coterie::replication::detail::log_entry> {
 
     static std::uint8_t version_of(const entry& x) { return x.version; }
     static void encode(writer& w, const entry& x, std::uint8_t /*version*/) { encode_to(w, x); }
-    static auto decode(reader& r, std::uint8_t /*version*/) { return codec<entry>::decode(r); }
+    [[nodiscard]] static auto decode(reader& r, std::uint8_t /*version*/) {
+        return codec<entry>::decode(r);
+    }
 };

@@ -152,8 +152,9 @@ public:
     /// Returns a known node that stays and may lack a part of the value, or an empty text.
     [[nodiscard]] std::string find_lagging() const;
 
-    expected<void, crdt::anti_entropy_errc> receive(const std::string& from, const message& m,
-                                                    steady_time now, output& out);
+    [[nodiscard]] expected<void, crdt::anti_entropy_errc> receive(const std::string& from,
+                                                                  const message& m, steady_time now,
+                                                                  output& out);
     void tick(steady_time now, output& out);
     /// Returns `steady_time::max()` if nothing is due.
     [[nodiscard]] steady_time next_deadline() const noexcept;

@@ -118,7 +118,7 @@ struct coterie::codec<coterie::replication::detail::progress_report> {
             w.varint(number);
         }
     }
-    static expected<report, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<report, decode_error> decode(reader& r) {
         report x;
         x.session = r.fixed<std::uint64_t>();
         x.nodes = r.fixed<std::uint64_t>();
@@ -148,7 +148,7 @@ struct coterie::codec<coterie::replication::detail::mesh_message<State>> {
         encode_to(w, m.exchange);
         encode_to(w, m.report);
     }
-    static expected<message, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<message, decode_error> decode(reader& r) {
         message m;
         if (reader(r).fixed<std::uint8_t>() == 2) {
             const std::size_t begin = r.offset();

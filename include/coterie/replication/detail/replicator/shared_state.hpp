@@ -76,7 +76,7 @@ struct coterie::codec<coterie::replication::detail::shared_state<State>> {
         encode_to(w, x.versions);
         encode_to(w, x.value);
     }
-    static expected<shared, decode_error> decode(reader& r) {
+    [[nodiscard]] static expected<shared, decode_error> decode(reader& r) {
         shared x;
         if (reader(r).fixed<std::uint8_t>() == 2) {
             (void)r.version(2);
