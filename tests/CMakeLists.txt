@@ -47,7 +47,7 @@ coterie_use_precompiled_catch(coterie_test_scenarios coterie_test_support)
 # kv.
 set_source_files_properties(
     adapt/error_code_test.cpp adapt/fmt_after_ranges_test.cpp adapt/fmt_before_ranges_test.cpp adapt/print_test.cpp
-    fuzz/kv_session_fuzz.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON
+    adapt/struct_json_test.cpp adapt/struct_print_test.cpp fuzz/kv_session_fuzz.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON
 )
 # Each of these instantiates dozens of CRDTs. As one unit they would take 4 GB to compile.
 set_source_files_properties(

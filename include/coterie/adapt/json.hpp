@@ -16,6 +16,10 @@
 // An unset register is null, and a set is an array. A map is an object if its keys are strings, integers or ids, and
 // otherwise an array of pairs. A lamport_clock is a number.
 //
+// A struct with COTERIE_FIELDS is an object with the names of its fields, and is written and read. A missing key keeps
+// the field's default. The struct's own `to_json`, `from_json` or `adl_serializer` takes precedence. docs/core.md lists
+// the JSON of each kind of field.
+//
 // The C++ type of a policy selects the kind of backoff, jitter and window. proportional_jitter adds the key `jitter`,
 // from 0 to 1. A missing key takes its default even with `get_to`; in `throttled`, it takes the value from `backoff`.
 // unlimited_attempts is 4294967295.
@@ -27,10 +31,13 @@
 #include <nlohmann/json.hpp>  // IWYU pragma: export
 #include <nlohmann/json_fwd.hpp>
 
+#include <coterie/adapt/detail/json/field_input.hpp>
+#include <coterie/adapt/detail/json/field_output.hpp>
 #include <coterie/adapt/detail/json/json_input.hpp>
 #include <coterie/adapt/detail/json/json_options.hpp>
 #include <coterie/adapt/detail/json/json_values.hpp>
 #include <coterie/adapt/detail/text/crdt_content.hpp>
+#include <coterie/adapt/detail/text/named_fields.hpp>
 #include <coterie/adapt/json_error.hpp>  // IWYU pragma: export
 
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
@@ -72,11 +79,32 @@ struct nlohmann::adl_serializer<T, void> {
     }
 };
 
+/// Converts a struct with COTERIE_FIELDS. It fixes no argument, so a user's serializer is more specialised and wins.
+///
+/// A user's `to_json` may be declared after this class is instantiated, so only the bodies ask for it.
+template <class T, class Enable>
+    requires coterie::detail::plain_struct<T>
+struct nlohmann::adl_serializer<T, Enable> {
+    struct coterie_reads_fields;
+
+    template <class Json>
+        requires(!requires(const T& x) { x.operator Json(); })
+    static void to_json(Json& value, const T& x) {
+        coterie::adapt::detail::write_json_struct(value, x);
+    }
+
+    template <class Json>
+    static void from_json(const Json& value, T& x) {
+        coterie::adapt::detail::read_json_struct(value, x);
+    }
+};
+
 namespace nlohmann {
 
-/// Compares JSON with the value of a CRDT. The `from_json` above lets JSON convert to a CRDT, so `==` would be ambiguous.
-template <class Json, coterie::detail::library_crdt T>
-    requires std::same_as<Json, json> || std::same_as<Json, ordered_json>
+/// Compares JSON with a CRDT or a struct. Each `from_json` above lets JSON convert to them, so `==` would be ambiguous.
+template <class Json, class T>
+    requires(std::same_as<Json, json> || std::same_as<Json, ordered_json>) &&
+            (coterie::detail::library_crdt<T> || coterie::detail::plain_struct<T>)
 bool operator==(const Json& value, const T& x) {
     return value == Json(x);
 }

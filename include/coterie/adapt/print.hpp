@@ -10,15 +10,33 @@
 // adapt/fmt.hpp and adapt/format.hpp give the same texts to {fmt} and std::format. The texts are for people: a CRDT
 // shows its value without its metadata. Use the codecs (core/wire.hpp) to store or send a value.
 // A CRDT's elements can be numbers, strings, pairs, vectors or types with a text. Control characters are escaped.
+//
+// A struct with COTERIE_FIELDS prints as {sku: "tea", size: 2}, also in a CRDT, a container, an optional or a result.
+// Its own `to_chars`, `append_to`, `<<` or `PrintTo` takes precedence, in that order.
 
 #include <ostream>
 #include <string>
 #include <string_view>
 
+#include <coterie/adapt/detail/text/struct_streams.hpp>
 #include <coterie/adapt/detail/text/value_text.hpp>
 #include <coterie/core/detail/last_resort.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/text.hpp>  // IWYU pragma: export
+
+// These are outside the inline namespace, so the library's own search for a user's `to_string` does not find them.
+// Including this header therefore does not change the label of a message in a simulation.
+namespace coterie {
+
+/// Returns the text of a struct with COTERIE_FIELDS, or of a container, an optional or a result that holds one.
+[[nodiscard]] inline std::string to_string(const detail::struct_text& x) { return x.text; }
+
+// clang-format off: compilers quote this line in their error
+/// Refuses a value with a part that cannot be printed.
+std::string to_string(detail::value_without_text) = delete;  // A field or an element has no text: give its type COTERIE_FIELDS or append_to(std::string&), or an enum describe().
+// clang-format on
+
+}  // namespace coterie
 
 namespace coterie::inline COTERIE_DETAIL_ABI {
 
@@ -44,7 +62,7 @@ std::ostream& operator<<(detail::last_resort<std::ostream> stream, const expecte
     if (!result.has_value()) {
         writer("error: ");
         detail::put_error(writer, result.error());
-    } else if constexpr (detail::printable_part<T>) {
+    } else if constexpr (detail::printable_part<T> && !detail::holds_struct<T>) {
         writer(*result);
     } else if constexpr (requires { out << *result; }) {
         return out << *result;
@@ -75,4 +93,11 @@ namespace retry { using COTERIE_DETAIL_ABI::operator<<, COTERIE_DETAIL_ABI::to_s
 }  // namespace coterie::inline COTERIE_DETAIL_ABI
 
 using coterie::operator<<;
+
+// A test framework finds `<<` only in the namespaces of its operands. A macro in a struct cannot add to the struct's
+// namespace, and a local struct cannot define a friend. That leaves the namespace of the stream. The operators take
+// only types of this library as parameters, so they cannot collide with those of the standard library.
+namespace std {
+using coterie::detail::struct_streams::operator<<;
+}  // namespace std
 // NOLINTEND(misc-unused-using-decls)

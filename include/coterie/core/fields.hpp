@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// One line that names the fields of a struct gives it a codec and a portable hash.
+// One line that names the fields of a struct gives it a codec and a portable hash. With adapt/print.hpp and
+// adapt/json.hpp, the struct also prints and converts to JSON by these names. The encoding holds no names.
 //
 //   struct order {
 //       std::string item;
@@ -29,7 +30,7 @@
 #include <coterie/core/detail/standard_codecs.hpp>
 #include <coterie/core/wire.hpp>  // IWYU pragma: export
 
-/// Gives a struct a codec and a portable hash, from the names of its fields.
+/// Gives a struct a codec, a portable hash, a text and JSON, from the names of its fields.
 ///
 /// Write it in a public section of the struct. The order of the names is the order on the wire.
 /// Requires: it names every data member once, and at most 127; each has a codec.
@@ -42,6 +43,10 @@
         __VA_OPT__([[maybe_unused]] const auto& [__VA_ARGS__] = *this;) /* Name every member. */   \
     }                                                                                              \
     _Pragma("GCC diagnostic pop")                                                                  \
+    /* A function, because a local struct cannot have a static data member. */                     \
+    [[nodiscard, maybe_unused]] static constexpr const char* coterie_field_names() noexcept {      \
+        return #__VA_ARGS__;                                                                       \
+    }                                                                                              \
     [[nodiscard, maybe_unused]] auto coterie_fields() {                                            \
         return [&](auto coterie_use) { return coterie_use(__VA_ARGS__); };                         \
     }                                                                                              \

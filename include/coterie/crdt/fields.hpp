@@ -27,7 +27,6 @@
 #define COTERIE_CRDT_FIELDS(...)                                                                   \
     COTERIE_FIELDS(__VA_ARGS__)                                                                    \
     struct coterie_crdt_tag;                                                                       \
-    [[maybe_unused]] static constexpr const char* coterie_field_names = #__VA_ARGS__;              \
     [[maybe_unused]] static constexpr bool has_constant_defaults = true;                           \
     [[maybe_unused]] static constexpr auto type_on_wire = ::coterie::crdt::wire_type::fields;      \
     template <::coterie::crdt::detail::has_tag<coterie_crdt_tag> CoterieSelf>                      \

@@ -11,8 +11,8 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
-/// A specialisation derives from `printed_as`, or has a function `write(out, value)`. There, `out(parts...)` appends
-/// strings, numbers and other printable values: see `text_writer` in adapt/detail/text/value_text.hpp.
+/// A specialisation derives from `printed_as`, or has a template `write(out, value)`. There, `out(parts...)` appends
+/// strings, numbers and other printable values: see adapt/detail/text/text_writer.hpp.
 template <class T>
 struct printer;
 

@@ -27,9 +27,18 @@ template <class Json>
 struct json_input {
     const Json& value;
     std::string path;
+    std::size_t depth = 0;
 
     [[nodiscard]] std::string path_of(std::string_view key) const {
         return (path.empty() ? path : path + '.') + clipped(key, longest_quote);
+    }
+
+    [[nodiscard]] json_input member(std::string_view key, const Json& part) const {
+        return {part, path_of(key), depth + 1};
+    }
+
+    [[nodiscard]] json_input element(std::size_t index) const {
+        return {value[index], path + '[' + std::to_string(index) + ']', depth};
     }
 
     [[noreturn]] void expected(const std::string& what) const {
@@ -47,7 +56,7 @@ struct json_input {
 
     template <std::integral T>
     [[nodiscard]] T integer(T most = std::numeric_limits<T>::max()) const {
-        // No key takes a negative number. A program may store a positive one as signed.
+        // A program may store a positive one as signed.
         if (!value.is_number_integer() ||
             (!value.is_number_unsigned() && value.template get<std::int64_t>() < 0) ||
             std::cmp_greater(value.template get<std::uint64_t>(), most)) {
@@ -69,10 +78,10 @@ public:
 
     /// Reads a key if it is there.
     template <class T>
-    void operator()(const char* key, T& field) {
+    void operator()(std::string_view key, T& field) {
         known_.emplace_back(key);
-        if (const auto found = in_->value.find(key); found != in_->value.end())
-            read_json(json_input<Json>{*found, in_->path_of(key)}, field);
+        if (const auto found = in_->value.find(std::string(key)); found != in_->value.end())
+            read_json(in_->member(key, *found), field);
     }
 
     [[nodiscard]] bool has(const char* key) const { return in_->value.contains(key); }
@@ -82,7 +91,8 @@ public:
             if (std::ranges::find(known_, std::string_view(at.key())) != known_.end()) continue;
             std::string keys;
             for (const std::string_view key : known_) (keys += keys.empty() ? "" : ", ") += key;
-            throw json_error(in_->path_of(at.key()), "unknown key; expected one of " + keys);
+            throw json_error(in_->path_of(at.key()),
+                             keys.empty() ? "unknown key" : "unknown key; expected one of " + keys);
         }
     }
 

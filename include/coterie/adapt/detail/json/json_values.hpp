@@ -17,6 +17,7 @@
 
 #include <coterie/adapt/detail/json/json_input.hpp>
 #include <coterie/adapt/detail/text/crdt_content.hpp>
+#include <coterie/adapt/detail/text/named_fields.hpp>
 #include <coterie/adapt/json_error.hpp>
 #include <coterie/causality/dot.hpp>
 #include <coterie/causality/error.hpp>
@@ -109,6 +110,22 @@ void read_json(const json_input<Json>& in, T& x) {
     x = *parsed;
 }
 
+/// Writes a value as a field of a struct. field_output.hpp defines it.
+template <class Json, class T>
+void write_json_field(Json& out, const T& x);
+
+/// Returns an element of a CRDT as nlohmann-json converts it, or else as a field.
+template <class Json, class T>
+Json json_of(const T& x) {
+    Json out;
+    if constexpr (std::is_constructible_v<Json, const T&>) {
+        out = x;
+    } else {
+        detail::write_json_field(out, x);
+    }
+    return out;
+}
+
 /// Writes an object if the keys have a text, and otherwise an array of pairs.
 template <class Json, class Map>
 void write_json_map(Json& out, const Map& map) {
@@ -116,9 +133,9 @@ void write_json_map(Json& out, const Map& map) {
     out = is_object ? Json::object() : Json::array();
     for (const auto& [key, value] : map) {
         if constexpr (is_object) {
-            out[key_text(key)] = value;
+            out[key_text(key)] = json_of<Json>(value);
         } else {
-            out.push_back(Json::array({key, value}));
+            out.push_back(Json::array({json_of<Json>(key), json_of<Json>(value)}));
         }
     }
 }
@@ -232,16 +249,16 @@ void write_json(Json& out, const T& x) {
     } else if constexpr (coterie::detail::crdt_fields<T>) {
         out = Json::object();
         coterie::detail::for_each_named_field(x, [&out](std::string_view name, const auto& field) {
-            out[std::string(name)] = field;
+            out[std::string(name)] = json_of<Json>(field);
         });
     } else if constexpr (coterie::detail::crdt_set<T>) {
         out = Json::array();
-        for (const auto& member : x) out.emplace_back(member);
+        for (const auto& member : x) out.push_back(json_of<Json>(member));
     } else if constexpr (std::is_pointer_v<decltype(coterie::detail::crdt_content(x))>) {
         out = nullptr;
-        if (const auto* const value = coterie::detail::crdt_content(x)) out = *value;
+        if (const auto* const value = coterie::detail::crdt_content(x)) out = json_of<Json>(*value);
     } else {
-        out = coterie::detail::crdt_content(x);
+        out = json_of<Json>(coterie::detail::crdt_content(x));
     }
 }
 

@@ -3,8 +3,6 @@
 
 // What a CRDT holds, without its metadata. Text and JSON both show this.
 
-#include <string_view>
-
 #include <coterie/core/detail/printer.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::detail {
@@ -37,20 +35,7 @@ concept crdt_cell = requires(const T& x) { detail::crdt_content(x); };
 
 /// A struct with COTERIE_CRDT_FIELDS.
 template <class T>
-concept crdt_fields = requires { T::coterie_field_names; };
-
-/// Calls `f(name, field)` for each field of a struct.
-template <crdt_fields T, class F>
-void for_each_named_field(const T& x, const F& f) {
-    std::string_view names = T::coterie_field_names;
-    const auto visit = [&](const auto& field) {
-        names.remove_prefix(names.find_first_not_of(", "));
-        const std::string_view name = names.substr(0, names.find_first_of(", "));
-        names.remove_prefix(name.size());
-        f(name, field);
-    };
-    x.coterie_fields()([&](const auto&... fields) { (visit(fields), ...); });
-}
+concept crdt_fields = requires { typename T::coterie_crdt_tag; };
 
 template <class T>
 concept library_crdt = crdt_map<T> || crdt_set<T> || crdt_cell<T> || crdt_fields<T>;
