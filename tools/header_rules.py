@@ -177,8 +177,8 @@ def check_header(header, apart):
 # coterie.hpp has all of these modules, and all of core but these headers.
 IN_UMBRELLA = ("id", "causality", "crdt", "quorum", "retry", "core")
 NOT_IN_UMBRELLA = {f"core/{name}.hpp" for name in (
-    "basic_host", "call_error", "callback_slot", "group_commit", "hash", "host", "host_status", "host_timer",
-    "host_traits", "hosted", "record_log")}
+    "basic_host", "call_error", "callback_slot", "event_loop_environment", "group_commit", "hash", "host",
+    "host_status", "host_timer", "host_traits", "hosted", "record_log")}
 # sim.hpp says why it leaves these out.
 NOT_IN_SIM = {"sim/test.hpp", "sim/test_options.hpp", "sim/trial.hpp"}
 

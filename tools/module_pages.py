@@ -18,7 +18,7 @@ ENTRY_HEADERS = {
     "sim": "test host world network",
     "trace": "trace space_time_diagram",
     "check": "linearizable history register_model key_value_model",
-    "core": "expected clock random test_environment fields text host record_log",
+    "core": "expected clock random any_environment test_environment fields text host record_log",
     "adapt": "print with_retry host_thread asio_host coordinator prometheus sqlite_store sqlite_state",
 }
 INDEX = """API reference

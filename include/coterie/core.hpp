@@ -4,6 +4,7 @@
 // Everything in core/: clocks, randomness, codecs, record logs and hosts. It leaves out core/hash.hpp, which needs
 // xxHash.
 
+#include <coterie/core/any_environment.hpp>
 #include <coterie/core/assert.hpp>
 #include <coterie/core/basic_host.hpp>
 #include <coterie/core/call_error.hpp>
@@ -15,7 +16,9 @@
 #include <coterie/core/crc32c.hpp>
 #include <coterie/core/decode_error.hpp>
 #include <coterie/core/entropy.hpp>
+#include <coterie/core/environment.hpp>
 #include <coterie/core/error.hpp>
+#include <coterie/core/event_loop_environment.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/fields.hpp>
 #include <coterie/core/file_system.hpp>
@@ -41,6 +44,7 @@
 #include <coterie/core/record_log_error.hpp>
 #include <coterie/core/sleeper.hpp>
 #include <coterie/core/status_text.hpp>
+#include <coterie/core/system_environment.hpp>
 #include <coterie/core/test_environment.hpp>
 #include <coterie/core/text.hpp>
 #include <coterie/core/versioned_codec.hpp>

@@ -5,12 +5,14 @@
 // core/host.hpp and core/record_log.hpp. Including just what you use compiles faster.
 
 #include <coterie/causality.hpp>
+#include <coterie/core/any_environment.hpp>
 #include <coterie/core/assert.hpp>
 #include <coterie/core/callback.hpp>
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/crc32c.hpp>
 #include <coterie/core/entropy.hpp>
+#include <coterie/core/environment.hpp>
 #include <coterie/core/error.hpp>
 #include <coterie/core/file_system.hpp>
 #include <coterie/core/filtered_clock.hpp>
@@ -26,6 +28,7 @@
 #include <coterie/core/record_log_error.hpp>
 #include <coterie/core/sleeper.hpp>
 #include <coterie/core/status_text.hpp>
+#include <coterie/core/system_environment.hpp>
 #include <coterie/core/test_environment.hpp>
 #include <coterie/core/text.hpp>
 #include <coterie/core/versioned_codec.hpp>

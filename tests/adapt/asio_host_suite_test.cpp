@@ -2,7 +2,20 @@
 
 // The suite of all hosts (support/host_suite.hpp), on real sockets and files.
 
+#include <array>
+#include <chrono>
+#include <cstdint>
+#include <ratio>
+#include <string_view>
+
 #include <coterie/core/channel.hpp>
+#include <coterie/core/clock.hpp>
+#include <coterie/core/host.hpp>
+#include <coterie/core/random.hpp>
+#include <coterie/id/layout.hpp>
+#include <coterie/id/lease.hpp>
+#include <coterie/id/snowflake_generator.hpp>
+#include <coterie/id/ulid_generator.hpp>
 
 #include "adapt/socket_cluster.hpp"
 #include "support/catch.hpp"
@@ -101,4 +114,35 @@ TEST_CASE("a host on sockets stops gracefully") {
 TEST_CASE("a host on sockets tells when it is ready") {
     socket_cluster nodes;
     coterie::test::life_cycle::check_readiness(nodes);
+}
+
+namespace {
+
+/// Its present unit of time lasts so long that a second generator finds the sequence of the first.
+struct century {
+    static constexpr std::string_view name = "century";
+    using unit = std::chrono::duration<std::int64_t, std::ratio<3'155'695'200>>;
+    static constexpr coterie::sys_milliseconds epoch{};
+    static constexpr std::array fields{coterie::id::field::timestamp(8),
+                                       coterie::id::field::node("worker", 10),
+                                       coterie::id::field::sequence(16)};
+};
+
+}  // namespace
+
+TEST_CASE("a host on sockets gives the machine's time and entropy, and shares its Snowflakes") {
+    using namespace coterie;
+    socket_cluster nodes;
+    nodes.start("a", [](host&) {});
+    host& node = nodes.at("a");
+
+    rng untouched = node.random();
+    const auto made = id::ulid_generator(node).next().value();
+    CHECK(std::chrono::abs(made.timestamp() - system_clock::now()) < std::chrono::hours(1));
+    CHECK(node.environment()() != node.environment()());
+    CHECK(node.random()() == untouched());
+
+    const id::static_lease worker(1);
+    CHECK(id::snowflake_generator<century>(worker).next().value().sequence() == 0);
+    CHECK(id::snowflake_generator(node, century(), worker).next().value().sequence() == 1);
 }

@@ -39,6 +39,7 @@
 #endif
 
 #include <coterie/adapt/detail/asio/library.hpp>
+#include <coterie/core/any_environment.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/test_environment.hpp>
 #include <coterie/retry/call_window.hpp>
@@ -460,6 +461,22 @@ TEST_CASE("a coroutine that was cancelled before makes no attempt") {
     };
     CHECK(s.cancel(task()) == "aborted");
     CHECK(s.log.events.empty());
+}
+
+TEST_CASE("an any_environment backs off on a timer, unless it holds a test's time") {
+    service s;
+    const auto call_in = [](const any_environment& env) {
+        return adapt::async_retry_on<std::exception>(env, patient, throwing{2});
+    };
+    SECTION("the machine") {
+        // A wait that blocked the thread would keep the cancellation from arriving for a day.
+        CHECK(s.cancel(call_in({})) == "aborted");
+    }
+    SECTION("a test") {
+        const test_environment env(1);
+        CHECK(s.run(call_in(env)) == "returned");
+        CHECK(env.elapsed() == hours(48));
+    }
 }
 
 TEST_CASE("the adapters back off in the time of a test environment") {

@@ -10,8 +10,8 @@
 #include <type_traits>
 #include <vector>
 
-#include <coterie/adapt/detail/retry/call_parts.hpp>
 #include <coterie/adapt/retry_on.hpp>
+#include <coterie/core/any_environment.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/platform.hpp>
 #include <coterie/core/random.hpp>
@@ -269,8 +269,15 @@ TEST_CASE("retry_on rethrows the last exception when the budget is spent") {
     CHECK(status_of(call) == 501);
 }
 
-TEST_CASE("each call of retry_on has jitter of its own") {
-    adapt::detail::lazy_rng one;
-    adapt::detail::lazy_rng other;
-    CHECK(one() != other());
+TEST_CASE("both blocking adapters wait in the time of a test within an any_environment") {
+    const test_environment held(1);
+    const any_environment env = held;
+    const retry::retry_policy<retry::constant_backoff<>> hourly{.backoff = {std::chrono::hours(1)},
+                                                                .max_attempts = 3};
+    const auto throwing = [] { throw std::runtime_error("down"); };
+    CHECK_THROWS_WITH(adapt::retry_on<std::runtime_error>(env, hourly, throwing), "down");
+    CHECK(held.elapsed() == std::chrono::hours(2));
+    const auto refused = [] { return std::errc::connection_refused; };
+    CHECK(adapt::with_retry(env, hourly, refused) == std::errc::connection_refused);
+    CHECK(held.elapsed() == std::chrono::hours(4));
 }

@@ -8,6 +8,7 @@
 
 #include <coterie/core/clock.hpp>
 #include <coterie/core/entropy.hpp>
+#include <coterie/core/environment.hpp>
 #include <coterie/core/filtered_clock.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/core/sleeper.hpp>
@@ -22,8 +23,8 @@ using std::chrono::hours, std::chrono::seconds;
 static_assert(monotonic_clock<test_environment> && entropy_source<test_environment>);
 static_assert(sleeper<test_environment> && sleeper<test_environment, wall_time>);
 static_assert(random_bit_generator<test_environment> &&
-              wall_clock<test_environment::wall_clock_type>);
-static_assert(sleeper_fits<test_environment, test_environment::wall_clock_type>);
+              wall_clock<environment_clock<test_environment>>);
+static_assert(sleeper_fits<test_environment, environment_clock<test_environment>>);
 static_assert(!sleeper_fits<blocking_sleeper, test_environment>);
 
 TEST_CASE("an environment advances both clocks, and steps the wall clock alone") {

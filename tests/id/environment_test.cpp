@@ -1,13 +1,19 @@
 // SPDX-License-Identifier: BSL-1.0
 
-// Each generator in a test_environment.
+// Each generator in a test_environment, also within an any_environment.
 
 #include <chrono>
+#include <cstdint>
+#include <memory>
+#include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include <coterie/core/any_environment.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/filtered_clock.hpp>
 #include <coterie/core/high_water_mark.hpp>
 #include <coterie/core/test_environment.hpp>
 #include <coterie/id/clock_policy.hpp>
@@ -39,7 +45,7 @@ void check_waits_out_a_step(const test_environment& env, auto& ids) {
     CHECK(env.now() - stepped_at == hours(1));
 }
 
-std::vector<std::string> two_of_each_kind(const test_environment& env) {
+std::vector<std::string> two_of_each_kind(const environment auto& env) {
     std::vector<std::string> texts;
     for (int i = 0; i < 2; ++i) {
         texts.push_back(id::ulid_generator(env).next().value().to_string());
@@ -50,6 +56,20 @@ std::vector<std::string> two_of_each_kind(const test_environment& env) {
     }
     return texts;
 }
+
+/// A class that is no template.
+struct id_service {
+    any_environment env;
+    id::ulid_generator<any_environment> ulids{env, {.clock = patient}};
+    id::uuid_v7_generator<any_environment> uuids{env, {.clock = patient}};
+    id::snowflake_generator<id::layouts::twitter, any_environment> snowflakes{
+        env, id::layouts::twitter(), id::static_lease(3), no_mark(), {.clock = patient}};
+};
+
+struct reseeded_environment : system_environment {
+    std::shared_ptr<int> reseeds = std::make_shared<int>(0);
+    void reseed() const { ++*reseeds; }
+};
 
 }  // namespace
 
@@ -81,4 +101,51 @@ TEST_CASE("a restarted generator in an environment finds the mark of the last on
     };
     const auto first = run();
     CHECK(first < run());
+}
+
+TEST_CASE("the members of a plain class run on a test's time, and give the ids of its seed") {
+    const test_environment env(1);
+    id_service service{env};
+    check_waits_out_a_step(env, service.ulids);
+    check_waits_out_a_step(env, service.uuids);
+    check_waits_out_a_step(env, service.snowflakes);
+    CHECK(two_of_each_kind(any_environment(test_environment(1))) ==
+          two_of_each_kind(test_environment(1)));
+}
+
+TEST_CASE("the same members run on the machine by default") {
+    id_service service{};
+    const auto is_of_now = [](auto& ids) {
+        const std::optional<sys_milliseconds> made = ids.next().value().timestamp();
+        return std::chrono::abs(made.value() - system_clock::now()) < hours(1);
+    };
+    CHECK(is_of_now(service.ulids));
+    CHECK(is_of_now(service.uuids));
+    CHECK(is_of_now(service.snowflakes));
+    CHECK(two_of_each_kind(service.env) != two_of_each_kind(service.env));
+}
+
+TEST_CASE("the reseed of a generator reaches the environment within an any_environment") {
+    const reseeded_environment env;
+    id_service service{env};
+    service.ulids.reseed();
+    service.uuids.reseed();
+    CHECK(*env.reseeds == 2);
+}
+
+TEST_CASE("generators on a filter take their entropy and their waits from its environment") {
+    using filter = filtered_clock<any_environment>;
+    const auto first_ids = [](std::uint64_t seed) {
+        filter clock{test_environment(seed)};
+        const auto ulid = id::ulid_generator<filter&>({}, clock).next().value();
+        return std::pair(ulid, id::uuid_v7_generator<filter&>({}, clock).next().value());
+    };
+    CHECK(first_ids(1) == first_ids(1));
+    CHECK(first_ids(1) != first_ids(2));
+
+    const test_environment env(1);
+    filter clock(env);
+    id::snowflake_generator<id::layouts::twitter, filter&> ids(id::static_lease(3), {}, clock);
+    for (int i = 0; i <= 4096; ++i) REQUIRE(ids.next().has_value());
+    CHECK(env.elapsed() == std::chrono::milliseconds(1));
 }

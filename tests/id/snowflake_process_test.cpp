@@ -17,9 +17,11 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/core/any_environment.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/filtered_clock.hpp>
 #include <coterie/core/high_water_mark.hpp>
+#include <coterie/core/test_environment.hpp>
 #include <coterie/id/clock_policy.hpp>
 #include <coterie/id/error.hpp>
 #include <coterie/id/layout.hpp>
@@ -138,6 +140,53 @@ TEST_CASE("a filtered_clock over the machine's clock shares the sequence too") {
     movable_filter movable({}, {}, steady);
     snowflake_generator<layout, movable_filter&> also_alone(static_lease(3), {}, movable);
     CHECK(also_alone.try_next().value().sequence() == 0);
+}
+
+TEST_CASE("generators share the sequence through the machine's environment, and not a test's") {
+    using layout = century<8>;
+    using erased_filter = filtered_clock<any_environment>;
+    const auto first_in = [](const auto& env) {
+        return snowflake_generator(env, layout(), static_lease(3)).try_next().value().sequence();
+    };
+    const auto first_filtered_in = [](const any_environment& env) {
+        erased_filter clock(env);
+        snowflake_generator<layout, erased_filter&> ids(static_lease(3), {}, clock);
+        return ids.try_next().value().sequence();
+    };
+    struct own_environment : system_environment {};
+
+    CHECK(snowflake_generator<layout>(static_lease(3)).try_next().value().sequence() == 0);
+    CHECK(first_in(system_environment()) == 1);
+    CHECK(first_in(any_environment()) == 2);
+    CHECK(first_in(any_environment(own_environment())) == 3);
+    CHECK(first_filtered_in({}) == 4);
+    snowflake_generator<layout, environment_clock<any_environment>> on_its_clock(
+        static_lease(3), {}, any_environment().wall_clock());
+    CHECK(on_its_clock.try_next().value().sequence() == 5);
+
+    const test_environment simulated(1);
+    CHECK(first_in(simulated) == 0);
+    CHECK(first_in(any_environment(simulated)) == 0);
+    CHECK(first_filtered_in(simulated) == 0);
+}
+
+TEST_CASE("a generator in an any_environment stops in a child, and outwaits an earlier process") {
+    const any_environment env;
+    snowflake_generator inherited(env, twentieths(), static_lease(4));
+    const auto child = test::in_child([&](int descriptor) {
+        test::write_all(descriptor, inherited.next().error().code == id_errc::forked ? "y" : "n",
+                        1);
+    });
+    CHECK(child.output == "y");
+
+    using erased_filter = filtered_clock<any_environment>;
+    erased_filter filtered(env);
+    std::set<std::string> made;
+    for (int start = 0; start < 2; ++start) {
+        made.insert(first_id_in_child<snowflake_generator<twentieths, any_environment>>(env));
+        made.insert(first_id_in_child<snowflake_generator<twentieths, erased_filter&>>(filtered));
+    }
+    CHECK(made.size() == 4);
 }
 
 TEST_CASE("each worker id has a sequence of its own, and a wide one repeats no id") {

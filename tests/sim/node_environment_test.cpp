@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSL-1.0
 
-// Retries and id generators on the clocks and the randomness of a node.
+// Retries and id generators on the clocks and the randomness of a node, and of its host.
 
 #include <chrono>
 #include <cstdint>
@@ -10,11 +10,17 @@
 
 #include <coterie/adapt/sim_retry.hpp>
 #include <coterie/adapt/with_retry.hpp>
+#include <coterie/causality/hybrid_logical_clock.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/expected.hpp>
+#include <coterie/core/host.hpp>
+#include <coterie/id/layouts.hpp>
+#include <coterie/id/lease.hpp>
+#include <coterie/id/snowflake_generator.hpp>
 #include <coterie/id/ulid.hpp>
 #include <coterie/id/ulid_generator.hpp>
 #include <coterie/retry/retry_policy.hpp>
+#include <coterie/sim/host.hpp>
 #include <coterie/sim/task.hpp>
 #include <coterie/sim/world.hpp>
 
@@ -45,6 +51,30 @@ TEST_CASE("ids follow the seed and the wall clock of their node, and differ afte
     CHECK(ids[0].timestamp() == sim::world_options().start);
     CHECK(ids[1] != ids[0]);
     CHECK(ids[2].timestamp() == ids[0].timestamp() + seconds(5));
+    CHECK(ids_of(1) == ids);
+    CHECK(ids_of(2) != ids);
+}
+
+TEST_CASE("a simulated host gives the seed's ids and the node's time, also without environment()") {
+    const auto ids_of = [](std::uint64_t seed) {
+        std::vector<id::ulid> ids;
+        sim::world world(seed);
+        sim::host_network net(world);
+        net.add("n1", [&](host& node) {
+            ids.push_back(id::ulid_generator(node).next().value());
+            CHECK(causality::hybrid_logical_clock(node).now().value().physical() ==
+                  node.wall_now());
+            // Worlds of one process must not share a sequence.
+            id::snowflake_generator snowflakes(node, id::layouts::twitter(), id::static_lease(1));
+            CHECK(snowflakes.next().value().sequence() == 0);
+        });
+        world.restart(0);
+        return ids;
+    };
+    const auto ids = ids_of(1);
+    REQUIRE(ids.size() == 2);
+    CHECK(ids[0].timestamp() == sim::world_options().start);
+    CHECK(ids[1] != ids[0]);
     CHECK(ids_of(1) == ids);
     CHECK(ids_of(2) != ids);
 }

@@ -51,9 +51,11 @@
 #include <coterie/adapt/detail/retry/retry_parts.hpp>
 #include <coterie/adapt/retry_on.hpp>  // IWYU pragma: export
 #include <coterie/core/clock.hpp>
-#include <coterie/core/detail/environment.hpp>
+#include <coterie/core/environment.hpp>
 #include <coterie/core/expected.hpp>
+#include <coterie/core/system_environment.hpp>
 #include <coterie/retry/attempt.hpp>
+#include <coterie/retry/detail/call_environment.hpp>
 #include <coterie/retry/detail/call_result.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
@@ -103,39 +105,19 @@ inline void throw_if_cancelled(const auto& state) {
 #endif
 }
 
+template <class Environment>
 struct backoff_timer {
+    const Environment& env;
+
     /// Returns: false if the coroutine was cancelled, also if the timer had already expired by then.
-    static asio::awaitable<bool> sleep_until(steady_time t) {
+    asio::awaitable<bool> sleep_until(steady_time t) const {
         asio::steady_timer timer(co_await asio::this_coro::executor);
-        timer.expires_after(t - steady_clock::now());
+        timer.expires_after(t - env.now());
         asio_error_code ignored;
         co_await timer.async_wait(asio::redirect_error(asio::use_awaitable, ignored));
         co_return !detail::is_cancelled(co_await asio::this_coro::cancellation_state);
     }
 };
-
-/// The options of a call in a test_environment.
-template <class Options, class Environment>
-struct options_in : Options {
-    Environment env;
-};
-
-struct real_parts {
-    steady_clock clock;
-    backoff_timer sleeper;
-    lazy_rng random;
-};
-
-/// Returns the clock, the sleeper and the random generator of a call.
-template <class Options>
-real_parts parts_of(const Options&) {
-    return {};
-}
-
-template <class Options, class Environment>
-auto parts_of(const options_in<Options, Environment>& options) {
-    return retry::detail::owned_environment(options.env);
-}
 
 // g++ warns that the frames of these coroutines hold the user's lambda, which has no linkage.
 #if defined(__GNUC__) && !defined(__clang__)
@@ -190,20 +172,21 @@ asio::awaitable<expected<awaited<Operation>, Error>> attempt_catching(Operation&
 ///
 /// `operation` takes a retry::attempt or nothing, and returns an `asio::awaitable<expected<T, E>>`. `classify`
 /// returns the retry::failure of an `E`, or is one class for all errors. The coroutine owns its arguments.
+/// A test_environment, also within an any_environment, advances its time instead of a wait.
 ///
 /// Returns: what retry::pipeline::call() returns, `expected<T, retry_error<gate_error<E>>>`. Errors: throws
 /// `operation_aborted` if it is cancelled. An exception of the operation ends the call and passes through.
-template <retry::backoff_policy Backoff = retry::exponential_backoff<>, class Operation,
-          class Classify, class Options = retry_options<>>
+template <environment Environment, retry::backoff_policy Backoff = retry::exponential_backoff<>,
+          class Operation, class Classify, class Options = retry_options<>>
 [[nodiscard]] asio::awaitable<
     retry::detail::retried<retry::detail::guarded<detail::awaited<Operation>>>>
-async_retry(retry::retry_policy<Backoff> policy, Operation operation, Classify classify,
-            Options options = Options()) {
+async_retry(Environment env, retry::retry_policy<Backoff> policy, Operation operation,
+            Classify classify, Options options = Options()) {
     using result_type = detail::awaited<Operation>;
     using error = result_type::error_type;
     detail::throw_if_cancelled(co_await asio::this_coro::cancellation_state);
-    auto parts = detail::parts_of(options);
-    const auto here = detail::environment_of(parts.clock, parts.sleeper, parts.random, options);
+    auto parts = retry::detail::awaiting_parts(env, detail::backoff_timer<Environment>{env});
+    const auto here = detail::environment_of(parts, options);
     const auto attempt = [&](retry::attempt a) {
         return detail::attempt_unless_cancelled(operation, a);
     };
@@ -234,11 +217,11 @@ async_retry(retry::retry_policy<Backoff> policy, Operation operation, Classify c
 ///
 /// Returns: the value of the operation, which may be void. Errors: those of retry_on(), and `operation_aborted` if it
 /// is cancelled.
-template <class... Exceptions, retry::backoff_policy Backoff = retry::exponential_backoff<>,
-          class Operation, detail::classifier Classify = retry::error_class,
-          class Options = retry_options<>>
+template <class... Exceptions, environment Environment,
+          retry::backoff_policy Backoff = retry::exponential_backoff<>, class Operation,
+          detail::classifier Classify = retry::error_class, class Options = retry_options<>>
 [[nodiscard]] asio::awaitable<detail::awaited<Operation>> async_retry_on(
-    retry::retry_policy<Backoff> policy, Operation operation,
+    Environment env, retry::retry_policy<Backoff> policy, Operation operation,
     Classify classify = retry::error_class::transient, Options options = Options()) {
     static_assert(!detail::may_hold_error<detail::awaited<Operation>>,
                   "async_retry_on does not retry a returned error. Use adapt::async_retry, or let "
@@ -247,7 +230,7 @@ template <class... Exceptions, retry::backoff_policy Backoff = retry::exponentia
     const auto attempt = [&](retry::attempt a) {
         return detail::attempt_catching<detail::caught<Exceptions...>>(operation, a, last);
     };
-    auto result = co_await adapt::async_retry(policy, attempt, std::move(classify), options);
+    auto result = co_await adapt::async_retry(env, policy, attempt, std::move(classify), options);
     co_return detail::value_or_throw(result, last);
 }
 
@@ -255,28 +238,24 @@ template <class... Exceptions, retry::backoff_policy Backoff = retry::exponentia
 #pragma GCC diagnostic pop
 #endif
 
-/// Does what async_retry() does in a test_environment, whose time advances instead of a wait.
-template <coterie::detail::environment Environment,
-          retry::backoff_policy Backoff = retry::exponential_backoff<>, class Operation,
+/// Does what async_retry() does, in the system_environment.
+template <retry::backoff_policy Backoff = retry::exponential_backoff<>, class Operation,
           class Classify, class Options = retry_options<>>
-[[nodiscard]] auto async_retry(const Environment& env, const retry::retry_policy<Backoff>& policy,
-                               Operation operation, Classify classify,
-                               const Options& options = Options()) {
-    return adapt::async_retry(policy, std::move(operation), std::move(classify),
-                              detail::options_in<Options, Environment>{options, env});
+[[nodiscard]] auto async_retry(const retry::retry_policy<Backoff>& policy, Operation operation,
+                               Classify classify, const Options& options = Options()) {
+    return adapt::async_retry(system_environment(), policy, std::move(operation),
+                              std::move(classify), options);
 }
 
-/// Does what async_retry_on() does in a test_environment, whose time advances instead of a wait.
-template <class... Exceptions, coterie::detail::environment Environment,
-          retry::backoff_policy Backoff = retry::exponential_backoff<>, class Operation,
-          detail::classifier Classify = retry::error_class, class Options = retry_options<>>
-[[nodiscard]] auto async_retry_on(const Environment& env,
-                                  const retry::retry_policy<Backoff>& policy, Operation operation,
+/// Does what async_retry_on() does, in the system_environment.
+template <class... Exceptions, retry::backoff_policy Backoff = retry::exponential_backoff<>,
+          class Operation, detail::classifier Classify = retry::error_class,
+          class Options = retry_options<>>
+[[nodiscard]] auto async_retry_on(const retry::retry_policy<Backoff>& policy, Operation operation,
                                   Classify classify = retry::error_class::transient,
                                   const Options& options = Options()) {
-    return adapt::async_retry_on<Exceptions...>(
-        policy, std::move(operation), std::move(classify),
-        detail::options_in<Options, Environment>{options, env});
+    return adapt::async_retry_on<Exceptions...>(system_environment(), policy, std::move(operation),
+                                                std::move(classify), options);
 }
 
 /// Takes options without a `classify`, so the exceptions are `transient`.
@@ -288,8 +267,8 @@ template <class... Exceptions, retry::backoff_policy Backoff = retry::exponentia
                                                 retry::error_class::transient, options);
 }
 
-/// Does the same in a test_environment.
-template <class... Exceptions, coterie::detail::environment Environment,
+/// Does the same in an environment.
+template <class... Exceptions, environment Environment,
           retry::backoff_policy Backoff = retry::exponential_backoff<>, class Operation,
           detail::call_options Options = retry_options<>>
 [[nodiscard]] auto async_retry_on(const Environment& env,

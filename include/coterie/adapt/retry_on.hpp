@@ -19,13 +19,13 @@
 #include <coterie/adapt/detail/retry/call_parts.hpp>
 #include <coterie/adapt/detail/retry/retry_parts.hpp>
 #include <coterie/adapt/with_retry.hpp>  // IWYU pragma: export
-#include <coterie/core/clock.hpp>
-#include <coterie/core/detail/environment.hpp>
 #include <coterie/core/detail/platform.hpp>
+#include <coterie/core/environment.hpp>
 #include <coterie/core/expected.hpp>
-#include <coterie/core/sleeper.hpp>
-#include <coterie/retry/backoff.hpp>      // IWYU pragma: export
-#include <coterie/retry/deadline.hpp>     // IWYU pragma: export
+#include <coterie/core/system_environment.hpp>
+#include <coterie/retry/backoff.hpp>   // IWYU pragma: export
+#include <coterie/retry/deadline.hpp>  // IWYU pragma: export
+#include <coterie/retry/detail/call_environment.hpp>
 #include <coterie/retry/error.hpp>        // IWYU pragma: export
 #include <coterie/retry/pipeline.hpp>     // IWYU pragma: export
 #include <coterie/retry/retry_call.hpp>   // IWYU pragma: export
@@ -106,12 +106,25 @@ auto retry_on(const retry::pipeline<Gates...>& gates, const retry::retry_policy<
     return detail::value_or_throw(result, last);
 }
 
+/// Does the same in an environment that can wait. See the short form below for the other arguments.
+template <class... Exceptions, environment Environment,
+          retry::backoff_policy Backoff = retry::exponential_backoff<>, class Operation,
+          detail::classifier Classify = retry::error_class, class Options = retry_options<>>
+    requires detail::is_no_coroutine_or_else_call_async_retry_on<Operation>
+auto retry_on(const Environment& env, const retry::retry_policy<Backoff>& policy,
+              Operation&& operation, Classify&& classify = retry::error_class::transient,
+              const Options& options = {}) {
+    const auto here = detail::environment_of(retry::detail::blocking_parts(env), options);
+    return adapt::retry_on<Exceptions...>(options.gates, policy, options.until, here, operation,
+                                          classify);
+}
+
 /// Calls a function, and retries it if it throws one of `Exceptions`.
 ///
 /// `operation` takes a retry::attempt or nothing. `classify` is the class of all these exceptions, or a function that
 /// returns a retry::failure for one. The default, `transient`, retries whatever `is_idempotent` says. Pass
 /// `by_error_code` for std::system_error, and `ambiguous` for another exception that can follow a request which took
-/// effect. The call uses the steady clock, and the operating system seeds its jitter.
+/// effect. The call runs in the system_environment.
 ///
 /// Returns: the value of the operation, which may be void. Errors: rethrows the last exception if there is no further
 /// attempt. Rethrows an exception of another type at once, which the gates count as a failure; see `permanent`. Throws
@@ -122,25 +135,8 @@ template <class... Exceptions, retry::backoff_policy Backoff = retry::exponentia
     requires detail::is_no_coroutine_or_else_call_async_retry_on<Operation>
 auto retry_on(const retry::retry_policy<Backoff>& policy, Operation&& operation,
               Classify&& classify = retry::error_class::transient, const Options& options = {}) {
-    steady_clock clock;
-    blocking_sleeper sleeper;
-    detail::lazy_rng random;
-    const auto here = detail::environment_of(clock, sleeper, random, options);
-    return adapt::retry_on<Exceptions...>(options.gates, policy, options.until, here, operation,
-                                          classify);
-}
-
-/// Does the same in a test_environment, whose time advances instead of a wait.
-template <class... Exceptions, coterie::detail::environment Environment,
-          retry::backoff_policy Backoff = retry::exponential_backoff<>, class Operation,
-          detail::classifier Classify = retry::error_class, class Options = retry_options<>>
-    requires detail::is_no_coroutine_or_else_call_async_retry_on<Operation>
-auto retry_on(const Environment& env, const retry::retry_policy<Backoff>& policy,
-              Operation&& operation, Classify&& classify = retry::error_class::transient,
-              const Options& options = {}) {
-    const auto here = detail::environment_of(env, env, env, options);
-    return adapt::retry_on<Exceptions...>(options.gates, policy, options.until, here, operation,
-                                          classify);
+    return adapt::retry_on<Exceptions...>(system_environment(), policy, operation, classify,
+                                          options);
 }
 
 /// Takes options without a `classify`, so the exceptions are `transient`.
@@ -153,8 +149,8 @@ auto retry_on(const retry::retry_policy<Backoff>& policy, Operation&& operation,
                                           options);
 }
 
-/// Does the same in a test_environment.
-template <class... Exceptions, coterie::detail::environment Environment,
+/// Does the same in an environment that can wait.
+template <class... Exceptions, environment Environment,
           retry::backoff_policy Backoff = retry::exponential_backoff<>, class Operation,
           detail::call_options Options = retry_options<>>
     requires detail::is_no_coroutine_or_else_call_async_retry_on<Operation>

@@ -16,6 +16,7 @@
 #include <coterie/adapt/detail/retry/call_parts.hpp>
 #include <coterie/adapt/detail/retry/result_attempts.hpp>
 #include <coterie/adapt/with_retry.hpp>  // IWYU pragma: export
+#include <coterie/retry/attempt.hpp>
 #include <coterie/sim/node.hpp>
 #include <coterie/sim/task.hpp>
 
@@ -48,7 +49,7 @@ detail::attempt_result<Operation> with_retry(sim::node& self, retry::retry_polic
     } else {
         using traits = retry::result_traits<result>;
         const sim::node_environment env = self.environment();
-        const auto here = detail::environment_of(env, env, env, options);
+        const auto here = detail::environment_of(retry::retry_environment{env, env, env}, options);
         auto call = options.gates.start(policy, options.until, here);
         std::optional<result> last;
         while (call.begin_attempt()) {

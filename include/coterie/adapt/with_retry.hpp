@@ -14,13 +14,14 @@
 #include <coterie/adapt/detail/retry/call_parts.hpp>
 #include <coterie/adapt/detail/retry/result_attempts.hpp>
 #include <coterie/core/clock.hpp>
-#include <coterie/core/detail/environment.hpp>
 #include <coterie/core/detail/platform.hpp>
-#include <coterie/core/expected.hpp>  // IWYU pragma: export
-#include <coterie/core/sleeper.hpp>
-#include <coterie/retry/attempt.hpp>        // IWYU pragma: export
-#include <coterie/retry/backoff.hpp>        // IWYU pragma: export
-#include <coterie/retry/deadline.hpp>       // IWYU pragma: export
+#include <coterie/core/environment.hpp>
+#include <coterie/core/expected.hpp>            // IWYU pragma: export
+#include <coterie/core/system_environment.hpp>  // IWYU pragma: export
+#include <coterie/retry/attempt.hpp>            // IWYU pragma: export
+#include <coterie/retry/backoff.hpp>            // IWYU pragma: export
+#include <coterie/retry/deadline.hpp>           // IWYU pragma: export
+#include <coterie/retry/detail/call_environment.hpp>
 #include <coterie/retry/error.hpp>          // IWYU pragma: export
 #include <coterie/retry/pipeline.hpp>       // IWYU pragma: export
 #include <coterie/retry/result_traits.hpp>  // IWYU pragma: export
@@ -60,7 +61,7 @@ concept classifier = !call_options<T>;
 
 /// The budget and the observer of with_retry() are in its options, so an environment with its own is refused.
 template <class T>
-inline constexpr bool is_call_environment = coterie::detail::environment<T>;
+inline constexpr bool is_call_environment = environment<T>;
 template <class Clock, class Sleeper, class Random>
 inline constexpr bool is_call_environment<retry::retry_environment<Clock, Sleeper, Random>> = true;
 
@@ -69,7 +70,7 @@ concept call_environment = is_call_environment<T>;
 
 }  // namespace detail
 
-/// Retries a function in a test_environment, or in a `retry_environment{clock, sleeper, random}` of your own.
+/// Retries a function in an environment that can wait, or in a `retry_environment{clock, sleeper, random}` of your own.
 ///
 /// See the short forms below for the other arguments.
 template <detail::call_environment Environment,
@@ -78,12 +79,12 @@ template <detail::call_environment Environment,
 [[nodiscard]] auto with_retry(const Environment& env, const retry::retry_policy<Backoff>& policy,
                               Operation&& operation, Classify&& classify,
                               const Options& options = {}) {
-    if constexpr (coterie::detail::environment<Environment>) {
-        const auto here = detail::environment_of(env, env, env, options);
-        return detail::attempt_results(here, env.wall_clock(), policy, operation, classify,
-                                       options);
+    if constexpr (environment<Environment>) {
+        const auto here = detail::environment_of(retry::detail::blocking_parts(env), options);
+        return detail::attempt_results(here, environment_clock<const Environment&>(env), policy,
+                                       operation, classify, options);
     } else {
-        auto here = detail::environment_of(env.clock, env.sleeper, env.random, options);
+        auto here = detail::environment_of(env, options);
         if (here.report == nullptr) here.report = env.report;
         return detail::attempt_results(here, system_clock(), policy, operation, classify, options);
     }
@@ -106,17 +107,13 @@ template <retry::backoff_policy Backoff = retry::exponential_backoff<>, class Op
           detail::classifier Classify, detail::call_options Options = retry_options<>>
 [[nodiscard]] auto with_retry(const retry::retry_policy<Backoff>& policy, Operation&& operation,
                               Classify&& classify, const Options& options = {}) {
-    steady_clock clock;
-    blocking_sleeper sleeper;
-    detail::lazy_rng random;
-    const retry::retry_environment env{clock, sleeper, random};
-    return adapt::with_retry(env, policy, operation, classify, options);
+    return adapt::with_retry(system_environment(), policy, operation, classify, options);
 }
 
 /// Calls a function, and retries it while it returns an error that the policy allows to retry.
 ///
-/// `operation` takes a retry::attempt or nothing. The call uses the steady clock, and the operating system seeds its
-/// jitter. An exception ends the call and passes through.
+/// `operation` takes a retry::attempt or nothing. The call runs in the system_environment. An exception ends the call and
+/// passes through.
 ///
 /// Returns: the result of the last attempt; or, if there was none, what `refused` of retry::result_traits makes.
 /// `options.report` tells more.

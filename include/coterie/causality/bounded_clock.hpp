@@ -31,8 +31,9 @@
 #include <coterie/causality/detail/clock_as_key.hpp>
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
-#include <coterie/core/detail/environment.hpp>
+#include <coterie/core/detail/environment_parts.hpp>
 #include <coterie/core/detail/printer.hpp>
+#include <coterie/core/environment.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
@@ -202,8 +203,8 @@ struct bounded_clock_options {
 
 /// A wall clock that returns an interval around the true time.
 ///
-/// Clocks and Source may be reference types: then the clock shares them. A coarse clock is not allowed, because nobody
-/// knows how late it is.
+/// Clock may be an environment, which then gives both clocks. Clocks and Source may be reference types: then the clock
+/// shares them. A coarse clock is not allowed, because nobody knows how late it is.
 /// Between two readings of the source the error grows by the drift. It also grows by the difference between the moves
 /// of the wall clock and of the steady clock. So a step of the wall clock stays within the bounds. A step of a
 /// millisecond causes a new reading.
@@ -211,15 +212,16 @@ struct bounded_clock_options {
 /// negative error, a negative drift, or a drift above a second in a second.
 /// Complexity: one read of each clock, and one of the source in `cache_for`. Thread safety: none; each thread may have
 /// its own.
-template <wall_clock Clock = system_clock, clock_error_source Source = kernel_clock_error,
-          monotonic_clock SteadyClock = steady_clock>
+template <clock_or_environment Clock = system_clock, clock_error_source Source = kernel_clock_error,
+          monotonic_clock SteadyClock = coterie::detail::environment_or<Clock, steady_clock>>
     requires(!coarse_wall_clock<Clock>)
 class bounded_clock {
 public:
     /// Does not read anything yet. Requires: options that are not negative.
-    explicit constexpr bounded_clock(const bounded_clock_options& options = {},
-                                     Clock clock = Clock(), Source source = Source(),
-                                     SteadyClock steady = SteadyClock()) noexcept
+    explicit constexpr bounded_clock(
+        const bounded_clock_options& options = {},
+        Clock clock = coterie::detail::default_clock<Clock>(), Source source = Source(),
+        SteadyClock steady = coterie::detail::default_clock<SteadyClock>()) noexcept
         : options_(options),
           clock_(std::forward<Clock>(clock)),
           source_(std::forward<Source>(source)),
@@ -227,13 +229,13 @@ public:
         COTERIE_DETAIL_REQUIRE_VALID(options);
     }
 
-    /// Reads both clocks of a test_environment. By default the wall clock is synchronised and has no error. A source that
-    /// is no temporary must outlive the clock.
-    template <coterie::detail::environment_with<Clock> Environment>
-    explicit bounded_clock(const Environment& env, const bounded_clock_options& options = {},
-                           Source source = Source(clock_error_bound{
-                               clock_status::synchronised})) noexcept
-        : bounded_clock(options, env.wall_clock(), std::forward<Source>(source), env) {}
+    /// Reads both clocks of an environment. The kernel knows nothing of a simulated clock, which counts as synchronised and
+    /// without error unless you pass another source. A source that is no temporary must outlive the clock.
+    template <coterie::detail::gives_environment_for<Clock> Environment>
+    explicit bounded_clock(Environment&& env, const bounded_clock_options& options = {},
+                           Source source = Source()) noexcept
+        : bounded_clock(options, coterie::detail::environment_in(env), std::forward<Source>(source),
+                        coterie::detail::environment_in(env)) {}
 
     /// Returns the interval that the true time is in.
     [[nodiscard]] constexpr clock_interval now();
@@ -244,8 +246,16 @@ public:
 private:
     constexpr void ask();
 
+    [[nodiscard]] constexpr clock_error_bound read_error() {
+        if constexpr (environment<Clock> &&
+                      std::same_as<std::remove_cvref_t<Source>, kernel_clock_error>) {
+            if (!clock_.shows_machine_time()) return {.status = clock_status::synchronised};
+        }
+        return source_.read();
+    }
+
     bounded_clock_options options_;
-    [[no_unique_address]] Clock clock_;
+    [[no_unique_address]] coterie::detail::wall_clock_of<Clock> clock_;
     [[no_unique_address]] Source source_;
     [[no_unique_address]] SteadyClock steady_;
     clock_error_bound bound_;
@@ -256,9 +266,10 @@ private:
 
 // --- details ---------------------------------------------------------------------------------------
 
-template <coterie::detail::environment Environment, clock_error_source Source = manual_clock_error>
-bounded_clock(const Environment&, const bounded_clock_options& = {}, Source&& = Source())
-    -> bounded_clock<typename Environment::wall_clock_type, Source, Environment>;
+template <coterie::detail::gives_environment Environment,
+          clock_error_source Source = kernel_clock_error>
+bounded_clock(Environment&&, const bounded_clock_options& = {}, Source&& = Source())
+    -> bounded_clock<coterie::detail::environment_type<Environment>, Source>;
 
 namespace detail {
 
@@ -346,12 +357,12 @@ constexpr std::chrono::nanoseconds commit_wait(const clock_interval& now, wall_t
     return detail::add(detail::apart(now.earliest, t), nanoseconds(1));
 }
 
-template <wall_clock Clock, clock_error_source Source, monotonic_clock SteadyClock>
+template <clock_or_environment Clock, clock_error_source Source, monotonic_clock SteadyClock>
     requires(!coarse_wall_clock<Clock>)
 constexpr void bounded_clock<Clock, Source, SteadyClock>::ask() {
     // The steady clock first: what passes until the source is read counts as drift, not the other way round.
     steady_then_ = steady_.now();
-    bound_ = source_.read();
+    bound_ = read_error();
     wall_then_ = detail::nanoseconds_of(clock_.now());
     const bool is_sound = bound_.max_error.count() >= 0 && bound_.drift_per_second.count() >= 0 &&
                           bound_.drift_per_second <= std::chrono::seconds(1);
@@ -359,7 +370,7 @@ constexpr void bounded_clock<Clock, Source, SteadyClock>::ask() {
     has_read_ = true;
 }
 
-template <wall_clock Clock, clock_error_source Source, monotonic_clock SteadyClock>
+template <clock_or_environment Clock, clock_error_source Source, monotonic_clock SteadyClock>
     requires(!coarse_wall_clock<Clock>)
 constexpr clock_interval bounded_clock<Clock, Source, SteadyClock>::now() {
     constexpr std::chrono::nanoseconds largest_step = std::chrono::milliseconds(1);

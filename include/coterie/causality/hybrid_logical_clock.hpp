@@ -30,8 +30,9 @@
 #include <coterie/causality/hybrid_timestamp.hpp>  // IWYU pragma: export
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/checked.hpp>
-#include <coterie/core/detail/environment.hpp>
+#include <coterie/core/detail/environment_parts.hpp>
 #include <coterie/core/detail/sharing.hpp>
+#include <coterie/core/environment.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/high_water_mark.hpp>
 #include <coterie/core/sleeper.hpp>
@@ -67,6 +68,7 @@ struct hybrid_clock_options {
 
 /// A hybrid clock for one thread.
 ///
+/// Clock may be an environment, as in `hybrid_logical_clock<any_environment>`.
 /// Clock and Mark may be reference types: then the clock shares them. Each timestamp is larger than all before it, and
 /// than all received. Its physical part is never before the physical clock. It is ahead by at most max_offset and the
 /// time that the clock was stepped back since.
@@ -74,29 +76,31 @@ struct hybrid_clock_options {
 /// up to that bound are used up, or if the mark is further ahead than max_offset; mark_failed.
 /// After an error the clock is as it was.
 /// Complexity: one read of the clock; with a mark, one write of it in each half of mark_ahead. Thread safety: none.
-template <wall_clock Clock = system_clock, high_water_mark Mark = no_mark>
+template <clock_or_environment Clock = system_clock, high_water_mark Mark = no_mark>
 class hybrid_logical_clock {
 public:
     /// Starts at the mark, if there is one. If the mark cannot be read, every call returns that error.
     /// Requires: options that are not negative.
     explicit constexpr hybrid_logical_clock(const hybrid_clock_options& options = {},
-                                            Clock clock = Clock(), Mark mark = Mark())
+                                            Clock clock = coterie::detail::default_clock<Clock>(),
+                                            Mark mark = Mark())
         : rules_(coterie::detail::checked(options).max_offset, options.mark_ahead),
           clock_(std::forward<Clock>(clock)),
           mark_(std::forward<Mark>(mark)) {
         [[maybe_unused]] const auto begun = resume();
     }
 
-    /// Reads the wall clock of a test_environment. A mark that is no temporary must outlive the clock.
-    template <coterie::detail::environment_with<Clock> Environment>
-    explicit hybrid_logical_clock(const Environment& env, const hybrid_clock_options& options = {},
+    /// Reads the wall clock of an environment. A mark that is no temporary must outlive the clock.
+    template <coterie::detail::gives_environment_for<Clock> Environment>
+    explicit hybrid_logical_clock(Environment&& env, const hybrid_clock_options& options = {},
                                   Mark mark = Mark())
-        : hybrid_logical_clock(options, env.wall_clock(), std::forward<Mark>(mark)) {}
+        : hybrid_logical_clock(options, coterie::detail::environment_in(env),
+                               std::forward<Mark>(mark)) {}
 
     /// Takes over the clock. The clock that was moved from gives no more timestamps: time_exhausted.
     constexpr hybrid_logical_clock(hybrid_logical_clock&& other) noexcept
         : rules_(other.rules_),
-          clock_(std::forward<Clock>(other.clock_)),
+          clock_(std::forward<coterie::detail::wall_clock_of<Clock>>(other.clock_)),
           mark_(std::forward<Mark>(other.mark_)),
           last_(std::exchange(other.last_, detail::hybrid_rules::no_word)),
           latest_(other.latest_),
@@ -152,7 +156,7 @@ private:
     }
 
     detail::hybrid_rules rules_;
-    [[no_unique_address]] Clock clock_;
+    [[no_unique_address]] coterie::detail::wall_clock_of<Clock> clock_;
     [[no_unique_address]] Mark mark_;
     std::uint64_t last_ = 0;    // what was issued last
     std::uint64_t latest_ = 0;  // the latest reading of the physical clock, in milliseconds
@@ -169,13 +173,14 @@ private:
 /// Complexity: one read of the clock and one compare-exchange. Thread safety: now and receive from any number of
 /// threads.
 /// (Sharing is for the library's tests.)
-template <wall_clock Clock = system_clock, high_water_mark Mark = no_mark,
+template <clock_or_environment Clock = system_clock, high_water_mark Mark = no_mark,
           class Sharing = coterie::detail::shared_by_threads>
 class atomic_hybrid_logical_clock {
 public:
     /// \copydoc hybrid_logical_clock::hybrid_logical_clock
     explicit atomic_hybrid_logical_clock(const hybrid_clock_options& options = {},
-                                         Clock clock = Clock(), Mark mark = Mark())
+                                         Clock clock = coterie::detail::default_clock<Clock>(),
+                                         Mark mark = Mark())
         : rules_(coterie::detail::checked(options).max_offset, options.mark_ahead),
           clock_(std::forward<Clock>(clock)),
           mark_(std::forward<Mark>(mark)),
@@ -183,12 +188,13 @@ public:
         [[maybe_unused]] const auto begun = resume();
     }
 
-    /// Reads the wall clock of a test_environment. A mark that is no temporary must outlive the clock.
-    template <coterie::detail::environment_with<Clock> Environment>
-    explicit atomic_hybrid_logical_clock(const Environment& env,
+    /// Reads the wall clock of an environment. A mark that is no temporary must outlive the clock.
+    template <coterie::detail::gives_environment_for<Clock> Environment>
+    explicit atomic_hybrid_logical_clock(Environment&& env,
                                          const hybrid_clock_options& options = {},
                                          Mark mark = Mark())
-        : atomic_hybrid_logical_clock(options, env.wall_clock(), std::forward<Mark>(mark)) {}
+        : atomic_hybrid_logical_clock(options, coterie::detail::environment_in(env),
+                                      std::forward<Mark>(mark)) {}
 
     atomic_hybrid_logical_clock(const atomic_hybrid_logical_clock&) = delete;
     atomic_hybrid_logical_clock& operator=(const atomic_hybrid_logical_clock&) = delete;
@@ -224,7 +230,7 @@ private:
 
     typename Sharing::template cell<std::uint64_t> last_{0};  // what was issued last
     detail::hybrid_rules rules_;
-    [[no_unique_address]] Clock clock_;
+    [[no_unique_address]] coterie::detail::wall_clock_of<Clock> clock_;
     [[no_unique_address]] Mark mark_;
     typename Sharing::template cell<std::uint64_t> marked_{
         0};  // milliseconds below this one are covered by the mark
@@ -237,15 +243,15 @@ private:
 
 // --- details ---------------------------------------------------------------------------------------
 
-template <coterie::detail::environment Environment, high_water_mark Mark = no_mark>
-hybrid_logical_clock(const Environment&, const hybrid_clock_options& = {}, Mark&& = {})
-    -> hybrid_logical_clock<typename Environment::wall_clock_type, Mark>;
+template <coterie::detail::gives_environment Environment, high_water_mark Mark = no_mark>
+hybrid_logical_clock(Environment&&, const hybrid_clock_options& = {}, Mark&& = {})
+    -> hybrid_logical_clock<coterie::detail::environment_type<Environment>, Mark>;
 
-template <coterie::detail::environment Environment, high_water_mark Mark = no_mark>
-atomic_hybrid_logical_clock(const Environment&, const hybrid_clock_options& = {}, Mark&& = {})
-    -> atomic_hybrid_logical_clock<typename Environment::wall_clock_type, Mark>;
+template <coterie::detail::gives_environment Environment, high_water_mark Mark = no_mark>
+atomic_hybrid_logical_clock(Environment&&, const hybrid_clock_options& = {}, Mark&& = {})
+    -> atomic_hybrid_logical_clock<coterie::detail::environment_type<Environment>, Mark>;
 
-template <wall_clock Clock, high_water_mark Mark>
+template <clock_or_environment Clock, high_water_mark Mark>
 constexpr expected<void, clock_error> hybrid_logical_clock<Clock, Mark>::resume() {
     if constexpr (detail::keeps_mark<Mark>) {
         if (marked_ != 0) return {};
@@ -262,7 +268,7 @@ constexpr expected<void, clock_error> hybrid_logical_clock<Clock, Mark>::resume(
     return {};
 }
 
-template <wall_clock Clock, high_water_mark Mark, class Sharing>
+template <clock_or_environment Clock, high_water_mark Mark, class Sharing>
 expected<void, clock_error> atomic_hybrid_logical_clock<Clock, Mark, Sharing>::resume() {
     if constexpr (detail::keeps_mark<Mark>) {
         if (marked_.load(std::memory_order_relaxed) != 0) return {};
@@ -279,7 +285,7 @@ expected<void, clock_error> atomic_hybrid_logical_clock<Clock, Mark, Sharing>::r
     return {};
 }
 
-template <wall_clock Clock, high_water_mark Mark, class Sharing>
+template <clock_or_environment Clock, high_water_mark Mark, class Sharing>
 template <class Time>
 expected<hybrid_timestamp, clock_error> atomic_hybrid_logical_clock<Clock, Mark, Sharing>::issue(
     hybrid_timestamp remote, std::uint64_t last, Time now) {
@@ -313,7 +319,7 @@ expected<hybrid_timestamp, clock_error> atomic_hybrid_logical_clock<Clock, Mark,
     }
 }
 
-template <wall_clock Clock, high_water_mark Mark, class Sharing>
+template <clock_or_environment Clock, high_water_mark Mark, class Sharing>
 expected<void, clock_error> atomic_hybrid_logical_clock<Clock, Mark, Sharing>::cover(
     std::uint64_t physical) {
     const auto is_far = [&] {

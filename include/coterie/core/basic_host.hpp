@@ -27,6 +27,7 @@
 #include <coterie/core/detail/small_vector.hpp>
 #include <coterie/core/detail/try_catch.hpp>
 #include <coterie/core/detail/type_tag.hpp>
+#include <coterie/core/event_loop_environment.hpp>  // IWYU pragma: export
 #include <coterie/core/expected.hpp>
 #include <coterie/core/group_commit.hpp>
 #include <coterie/core/host_status.hpp>  // IWYU pragma: export
@@ -41,6 +42,11 @@
 #include <coterie/core/wire.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI {
+
+class host;
+
+/// The environment of a host.
+using host_environment = event_loop_environment<host>;
 
 /// Runs the protocols of one node.
 ///
@@ -76,11 +82,16 @@ public:
         struct clock {
             const host* on;
             [[nodiscard]] wall_time now() const { return on->wall_now(); }
+            [[nodiscard]] bool shows_machine_time() const noexcept { return !on->is_simulated(); }
         };
         return clock{this};
     }
     /// Returns the random numbers for the program of the node.
     [[nodiscard]] rng& random() noexcept { return random_; }
+    /// Returns the clocks and the randomness of the host, for generators and logical clocks.
+    [[nodiscard]] host_environment environment() noexcept { return host_environment(*this); }
+    /// Returns false if the host runs on the machine's clocks. Its environment then has the system's entropy.
+    [[nodiscard]] virtual bool is_simulated() const noexcept { return false; }
 
     /// Returns the address where peers reach this node, as a text that you can pass on to them.
     [[nodiscard]] virtual std::string address() const = 0;

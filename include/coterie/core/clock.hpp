@@ -322,11 +322,27 @@ inline std::chrono::nanoseconds coarse_clock::resolution() noexcept {
 
 namespace detail {
 
-/// Whether a clock is known to show the machine's time. Any other may be a test's.
 template <class Clock>
-inline constexpr bool shows_machine_time =
-    std::is_same_v<Clock, system_clock> || std::is_same_v<Clock, coarse_clock> ||
-    std::is_same_v<Clock, std::chrono::system_clock>;
+concept machine_clock = std::same_as<Clock, system_clock> || std::same_as<Clock, coarse_clock> ||
+                        std::same_as<Clock, std::chrono::system_clock>;
+
+/// A clock that stands for another one says what that shows, which may be known only at run time.
+template <class Clock>
+concept tells_its_source = requires(const Clock& clock) { clock.shows_machine_time(); };
+
+template <class Clock>
+concept may_show_machine_time =
+    machine_clock<std::remove_cvref_t<Clock>> || tells_its_source<Clock>;
+
+/// Returns whether a clock is known to show the machine's time. Any other may be a test's.
+template <class Clock>
+constexpr bool shows_machine_time([[maybe_unused]] const Clock& clock) noexcept {
+    if constexpr (tells_its_source<Clock>) {
+        return clock.shows_machine_time();
+    } else {
+        return machine_clock<Clock>;
+    }
+}
 
 /// Returns whether the maximum of one of `Units` wraps to `d`. Standard libraries differ in the widths of the units.
 template <class... Units, class Rep, class Period>

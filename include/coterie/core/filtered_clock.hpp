@@ -15,12 +15,12 @@
 #include <atomic>
 #include <chrono>
 #include <cstdint>
-#include <type_traits>
 #include <utility>
 
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
-#include <coterie/core/detail/environment.hpp>
+#include <coterie/core/detail/environment_parts.hpp>
+#include <coterie/core/environment.hpp>
 #include <coterie/core/sleeper.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI {
@@ -44,15 +44,17 @@ struct filtered_clock_options {
 
 /// A wall clock that follows a large step, forward or back, only after two readings `patience` apart have shown it.
 ///
-/// Both clocks may be reference types: then the filter shares them. A suspend of the machine looks like a step, unless
-/// the steady clock counts it, as adapt::boottime_clock does.
+/// `Clock` may be an environment, which then gives both clocks. Both may be reference types: then the filter shares them.
+/// A suspend of the machine looks like a step, unless the steady clock counts it, as adapt::boottime_clock does.
 /// Complexity: one read of each clock. Thread safety: any number of threads, if the two clocks allow it.
-template <wall_clock Clock = system_clock, monotonic_clock SteadyClock = steady_clock>
+template <clock_or_environment Clock = system_clock,
+          monotonic_clock SteadyClock = detail::environment_or<Clock, steady_clock>>
 class filtered_clock {
 public:
     /// Reads both clocks, and trusts that reading. Requires: options.find_bad() == nullptr.
-    explicit filtered_clock(const filtered_clock_options& options = {}, Clock clock = Clock(),
-                            SteadyClock steady = SteadyClock()) noexcept
+    explicit filtered_clock(const filtered_clock_options& options = {},
+                            Clock clock = detail::default_clock<Clock>(),
+                            SteadyClock steady = detail::default_clock<SteadyClock>()) noexcept
         : options_(options),
           clock_(std::forward<Clock>(clock)),
           steady_(std::forward<SteadyClock>(steady)) {
@@ -60,11 +62,10 @@ public:
         accept();
     }
 
-    /// Reads both clocks of a test_environment.
-    template <detail::environment_with<Clock> Environment>
-    explicit filtered_clock(const Environment& env,
-                            const filtered_clock_options& options = {}) noexcept
-        : filtered_clock(options, env.wall_clock(), env) {}
+    /// Reads both clocks of an environment.
+    template <detail::gives_environment_for<Clock> Environment>
+    explicit filtered_clock(Environment&& env, const filtered_clock_options& options = {}) noexcept
+        : filtered_clock(options, detail::environment_in(env), detail::environment_in(env)) {}
 
     /// Returns the wall time, without a step that has not lasted yet.
     [[nodiscard]] wall_time now() noexcept {
@@ -84,6 +85,19 @@ public:
 
     /// Trusts the wall clock as it is now. Call it when you know that the clock was corrected.
     void accept() noexcept { trusted_.store(read().offset, std::memory_order_relaxed); }
+
+    /// Returns whether it filters the machine's time. Snowflake generators then share their sequence.
+    [[nodiscard]] bool shows_machine_time() const noexcept {
+        // A test can move the filter's time anywhere through a manual steady clock.
+        return detail::shows_machine_time(clock_) && !detail::manual<SteadyClock>;
+    }
+
+    /// Returns the environment whose clock it filters. A generator on the filter takes its entropy and its waits from there.
+    [[nodiscard]] const auto& source() const noexcept
+        requires detail::clock_of_environment<Clock>
+    {
+        return clock_.source();
+    }
 
 private:
     struct reading {
@@ -120,7 +134,7 @@ private:
     }
 
     filtered_clock_options options_;
-    [[no_unique_address]] Clock clock_;
+    [[no_unique_address]] detail::wall_clock_of<Clock> clock_;
     [[no_unique_address]] SteadyClock steady_;
     std::atomic<std::uint64_t> trusted_{0};
     std::atomic<std::uint64_t> stepped_to_{0};
@@ -129,17 +143,8 @@ private:
 
 // --- details ---------------------------------------------------------------------------------------
 
-template <detail::environment Environment>
-filtered_clock(const Environment&, const filtered_clock_options& = {})
-    -> filtered_clock<typename Environment::wall_clock_type, Environment>;
-
-namespace detail {
-
-/// A test can move the filter's time anywhere through a manual steady clock.
-template <class Clock, class SteadyClock>
-inline constexpr bool shows_machine_time<filtered_clock<Clock, SteadyClock>> =
-    shows_machine_time<std::remove_cvref_t<Clock>> && !manual<SteadyClock>;
-
-}  // namespace detail
+template <detail::gives_environment Environment>
+filtered_clock(Environment&&, const filtered_clock_options& = {})
+    -> filtered_clock<detail::environment_type<Environment>>;
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI

@@ -20,7 +20,6 @@ extern "C" __declspec(dllimport) void __stdcall Sleep(unsigned long milliseconds
 #endif
 
 #include <coterie/core/clock.hpp>
-#include <coterie/core/detail/environment.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI {
 
@@ -89,6 +88,9 @@ namespace detail {
 
 template <class Clock>
 concept manual = requires { requires std::remove_reference_t<Clock>::is_manual; };
+
+template <class Clock>
+concept shares_time_with_copies = Clock::shares_time_with_copies;
 
 template <class Sleeper>
 concept blocking = requires { requires std::remove_reference_t<Sleeper>::is_blocking; };

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// The time and the randomness of a deterministic unit test, in one object. Generators, clocks and retry functions
+// The environment (core/environment.hpp) of a deterministic unit test. Generators, clocks and retry functions
 // accept it. A wait advances its time, so a test of an hour takes no real time.
 //
 //   test_environment env(42);
@@ -23,6 +23,7 @@
 #include <coterie/core/detail/scope_exit.hpp>
 #include <coterie/core/detail/sharing.hpp>
 #include <coterie/core/entropy.hpp>
+#include <coterie/core/environment.hpp>  // IWYU pragma: export
 #include <coterie/core/expected.hpp>
 #include <coterie/core/random.hpp>
 
@@ -61,7 +62,6 @@ struct environment_state {
 /// Thread safety: any number of threads.
 class test_environment {
 public:
-    class wall_clock_type;
     using result_type = std::uint64_t;
 
     /// `sleeper_fits` reads these two.
@@ -89,8 +89,19 @@ public:
         return now() - steady_time();
     }
 
+    /// Returns the wall time.
+    [[nodiscard]] wall_time wall_now() const noexcept {
+        const auto held = state_->hold();
+        return state_->wall;
+    }
+
     /// Returns the wall clock, which also shares the state.
-    [[nodiscard]] wall_clock_type wall_clock() const noexcept;
+    [[nodiscard]] environment_clock<test_environment> wall_clock() const noexcept {
+        return environment_clock<test_environment>(*this);
+    }
+
+    /// Returns true.
+    [[nodiscard]] static constexpr bool is_simulated() noexcept { return true; }
 
     /// Moves both clocks forward. Requires: d >= 0.
     void advance(saturated_nanoseconds d) const noexcept {
@@ -154,31 +165,5 @@ public:
 private:
     std::shared_ptr<detail::environment_state> state_;
 };
-
-/// The wall clock of a test_environment.
-class test_environment::wall_clock_type {
-public:
-    /// Shares the state of `env`.
-    explicit wall_clock_type(const test_environment& env) noexcept : env_(env) {}
-
-    /// `sleeper_fits` reads these two.
-    static constexpr bool is_manual = true;
-    static constexpr bool shares_time_with_copies = true;
-
-    /// Returns the wall time.
-    [[nodiscard]] wall_time now() const noexcept {
-        const auto held = env_.state_->hold();
-        return env_.state_->wall;
-    }
-
-private:
-    test_environment env_;
-};
-
-// --- details ---------------------------------------------------------------------------------------
-
-inline test_environment::wall_clock_type test_environment::wall_clock() const noexcept {
-    return wall_clock_type(*this);
-}
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI

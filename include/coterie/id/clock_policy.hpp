@@ -12,6 +12,8 @@
 #include <utility>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/environment_parts.hpp>
+#include <coterie/core/environment.hpp>
 #include <coterie/id/error.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::id {
@@ -154,7 +156,7 @@ constexpr std::chrono::nanoseconds time_until(std::int64_t ms, std::chrono::nano
 }
 
 /// A clock, and how far the true time may be after what it says: nothing, unless it is coarse.
-template <wall_clock Clock>
+template <clock_or_environment Clock>
 class paced_clock {
 public:
     explicit constexpr paced_clock(Clock clock) noexcept : clock_(std::forward<Clock>(clock)) {
@@ -180,6 +182,8 @@ public:
         }
     }
 
+    [[nodiscard]] constexpr const auto& get() const noexcept { return clock_; }
+
 private:
     /// What a clock of seconds says, in milliseconds: no generator counts in less.
     template <class Duration>
@@ -188,7 +192,7 @@ private:
         return std::chrono::sys_time<finer>(t);
     }
 
-    [[no_unique_address]] Clock clock_;
+    [[no_unique_address]] coterie::detail::wall_clock_of<Clock> clock_;
     std::int64_t lag_ms_ = 0;
 };
 

@@ -16,10 +16,10 @@
 #include <cstddef>
 #include <span>
 
-#include <coterie/core/detail/environment.hpp>
 #include <coterie/core/detail/platform.hpp>
+#include <coterie/core/environment.hpp>
 #include <coterie/core/expected.hpp>
-#include <coterie/core/os_entropy.hpp>
+#include <coterie/core/system_environment.hpp>
 #include <coterie/id/clock_policy.hpp>
 #include <coterie/id/error.hpp>
 #include <coterie/id/ulid.hpp>
@@ -41,8 +41,8 @@ namespace coterie::inline COTERIE_DETAIL_ABI::id {
 /// Errors: no_entropy. Thread safety: any number of threads.
 [[nodiscard]] inline expected<uuid, id_error> generate_uuid_v4();
 
-/// Makes a version 4 UUID of the entropy of a test_environment.
-template <coterie::detail::environment Environment>
+/// Makes a version 4 UUID of the entropy of an environment.
+template <environment Environment>
 [[nodiscard]] expected<uuid, id_error> generate_uuid_v4(const Environment& env);
 
 /// Gives the calling thread's generators new random bits. Call it after a virtual machine was cloned or restored.
@@ -55,7 +55,6 @@ namespace detail {
 struct thread_generators {
     ulid_generator<> ulids;
     uuid_v7_generator<> uuids;
-    os_entropy entropy;
 };
 
 /// The calling thread's generators: null before their first use, and after their destructor.
@@ -110,12 +109,6 @@ inline constexpr auto next_or_restart = [](auto& ids) {
     return made;
 };
 
-[[nodiscard]] expected<uuid, id_error> make_uuid_v4(auto& entropy) noexcept {
-    std::array<std::byte, 16> bytes{};
-    if (!entropy.fill(bytes).has_value()) return unexpected(id_error{id_errc::no_entropy});
-    return uuid::compose_v4(bytes);
-}
-
 }  // namespace detail
 
 inline expected<ulid, id_error> generate_ulid() {
@@ -126,22 +119,22 @@ inline expected<uuid, id_error> generate_uuid_v7() {
     return detail::with_this_threads(&detail::thread_generators::uuids, detail::next_or_restart);
 }
 
-inline expected<uuid, id_error> generate_uuid_v4() {
-    return detail::with_this_threads(&detail::thread_generators::entropy, [](os_entropy& entropy) {
-        return detail::make_uuid_v4(entropy);
-    });
+template <environment Environment>
+expected<uuid, id_error> generate_uuid_v4(const Environment& env) {
+    std::array<std::byte, 16> bytes{};
+    if (!env.fill(bytes).has_value()) return unexpected(id_error{id_errc::no_entropy});
+    return uuid::compose_v4(bytes);
 }
 
-template <coterie::detail::environment Environment>
-expected<uuid, id_error> generate_uuid_v4(const Environment& env) {
-    return detail::make_uuid_v4(env);
+inline expected<uuid, id_error> generate_uuid_v4() {
+    return generate_uuid_v4(system_environment());
 }
 
 inline void reseed_this_thread() noexcept {
     const auto reseed = [](auto& source) { source.reseed(); };
     detail::with_this_threads(&detail::thread_generators::ulids, reseed);
     detail::with_this_threads(&detail::thread_generators::uuids, reseed);
-    detail::with_this_threads(&detail::thread_generators::entropy, reseed);
+    system_environment::reseed();
 }
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::id

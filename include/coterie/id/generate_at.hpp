@@ -11,16 +11,14 @@
 #include <array>
 #include <chrono>
 #include <cstddef>
-#include <span>
 
-#include <coterie/core/detail/environment.hpp>
-#include <coterie/core/entropy.hpp>
+#include <coterie/core/environment.hpp>
 #include <coterie/core/expected.hpp>
-#include <coterie/core/os_entropy.hpp>
+#include <coterie/core/system_environment.hpp>
 #include <coterie/id/bits128.hpp>
 #include <coterie/id/clock_policy.hpp>
 #include <coterie/id/error.hpp>
-#include <coterie/id/generate.hpp>
+#include <coterie/id/generate.hpp>  // IWYU pragma: export
 #include <coterie/id/ulid.hpp>
 #include <coterie/id/uuid.hpp>
 
@@ -36,26 +34,19 @@ template <class Duration>
 template <class Duration>
 [[nodiscard]] expected<uuid, id_error> generate_uuid_v7_at(std::chrono::sys_time<Duration> t);
 
-/// Makes a ULID of a time and of the entropy of a test_environment.
-template <coterie::detail::environment Environment, class Duration>
+/// Makes a ULID of a time and of the entropy of an environment.
+template <environment Environment, class Duration>
 [[nodiscard]] expected<ulid, id_error> generate_ulid_at(const Environment& env,
                                                         std::chrono::sys_time<Duration> t);
 
-/// Makes a version 7 UUID of a time and of the entropy of a test_environment.
-template <coterie::detail::environment Environment, class Duration>
+/// Makes a version 7 UUID of a time and of the entropy of an environment.
+template <environment Environment, class Duration>
 [[nodiscard]] expected<uuid, id_error> generate_uuid_v7_at(const Environment& env,
                                                            std::chrono::sys_time<Duration> t);
 
 // --- details ---------------------------------------------------------------------------------------
 
 namespace detail {
-
-struct entropy_of_this_thread {
-    [[nodiscard]] static expected<void, entropy_errc> fill(std::span<std::byte> out) {
-        return with_this_threads(&thread_generators::entropy,
-                                 [out](os_entropy& entropy) { return entropy.fill(out); });
-    }
-};
 
 template <class Id, class Entropy, class Duration, class Compose>
 [[nodiscard]] expected<Id, id_error> compose_at(const Entropy& entropy,
@@ -72,21 +63,21 @@ template <class Id, class Entropy, class Duration, class Compose>
 
 template <class Duration>
 expected<ulid, id_error> generate_ulid_at(std::chrono::sys_time<Duration> t) {
-    return detail::compose_at<ulid>(detail::entropy_of_this_thread(), t, ulid::compose);
+    return detail::compose_at<ulid>(system_environment(), t, ulid::compose);
 }
 
 template <class Duration>
 expected<uuid, id_error> generate_uuid_v7_at(std::chrono::sys_time<Duration> t) {
-    return detail::compose_at<uuid>(detail::entropy_of_this_thread(), t, uuid::compose_v7);
+    return detail::compose_at<uuid>(system_environment(), t, uuid::compose_v7);
 }
 
-template <coterie::detail::environment Environment, class Duration>
+template <environment Environment, class Duration>
 expected<ulid, id_error> generate_ulid_at(const Environment& env,
                                           std::chrono::sys_time<Duration> t) {
     return detail::compose_at<ulid>(env, t, ulid::compose);
 }
 
-template <coterie::detail::environment Environment, class Duration>
+template <environment Environment, class Duration>
 expected<uuid, id_error> generate_uuid_v7_at(const Environment& env,
                                              std::chrono::sys_time<Duration> t) {
     return detail::compose_at<uuid>(env, t, uuid::compose_v7);

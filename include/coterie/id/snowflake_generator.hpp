@@ -30,8 +30,9 @@
 
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
-#include <coterie/core/detail/environment.hpp>
+#include <coterie/core/detail/environment_parts.hpp>
 #include <coterie/core/detail/sharing.hpp>
+#include <coterie/core/environment.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/fork.hpp>
 #include <coterie/core/high_water_mark.hpp>
@@ -117,7 +118,7 @@ public:
 private:
     template <snowflake_layout L, class Clock, class Lease, class Mark, class Sleeper,
               class Sharing>
-        requires wall_clock<Clock> && lease_source<Lease> && high_water_mark<Mark>
+        requires clock_or_environment<Clock> && lease_source<Lease> && high_water_mark<Mark>
     friend class snowflake_generator;
 
     static constexpr std::uint64_t step = detail::place_role<Layout>(field_role::sequence, 1);
@@ -139,13 +140,15 @@ private:
 
 /// Makes Snowflakes of one worker, for any number of threads.
 ///
+/// `Clock` may be an environment, as in `snowflake_generator<twitter, any_environment>`. On an environment's clock, also
+/// through a filtered_clock, the sleeper is by default that of the environment.
 /// A clock, lease, mark or sleeper may be a reference type: then the generator shares it, and several threads read the
 /// clock. With a manual clock `next`, `next_n` and `reserve` can wait only by a manual_sleeper.
 /// The worker id is all node fields of the layout, side by side. All ids differ. The ids of one thread grow while the
 /// worker id is the same, if id_type::is_monotonic.
-/// The machine's clocks are system_clock, coarse_clock, std::chrono::system_clock, and a filtered_clock over one of
-/// them. On these, the generators of one layout and worker id in a process share one sequence, whether they live
-/// together or one after another. On any other clock each has its own.
+/// The machine's clocks are system_clock, coarse_clock, std::chrono::system_clock, that of an environment which is not
+/// simulated, and a filtered_clock over one of them. On these, the generators of one layout and worker id in a process
+/// share one sequence, whether they live together or one after another. On any other clock each has its own.
 /// Every generator applies its own policy, lease and mark. Ids that another one made ahead of the clock count as a
 /// regression, so a new generator does not clear clock_regressed.
 /// On the machine's clocks and without a mark, the first generator of a layout in a process blocks for one unit of time
@@ -160,9 +163,10 @@ private:
 /// and for each id that is ahead of the clock.
 /// Thread safety: next, try_next, next_n and reserve from any number of threads.
 template <snowflake_layout Layout, class Clock = system_clock, class Lease = static_lease,
-          class Mark = no_mark, class Sleeper = blocking_sleeper,
+          class Mark = no_mark,
+          class Sleeper = coterie::detail::from_clock_or<Clock, blocking_sleeper>,
           class Sharing = coterie::detail::shared_by_threads>
-    requires wall_clock<Clock> && lease_source<Lease> && high_water_mark<Mark>
+    requires clock_or_environment<Clock> && lease_source<Lease> && high_water_mark<Mark>
 class snowflake_generator {
 public:
     using id_type = snowflake<Layout>;
@@ -170,8 +174,8 @@ public:
 
     /// Starts after the mark, if there is one. If the lease or the mark is wrong, every call returns that error.
     explicit snowflake_generator(Lease lease, const snowflake_options& options = {},
-                                 Clock clock = Clock(), Mark mark = Mark(),
-                                 Sleeper sleeper = Sleeper());
+                                 Clock clock = coterie::detail::default_clock<Clock>(),
+                                 Mark mark = Mark(), Sleeper sleeper = Sleeper());
 
     /// Starts after a high-water mark, and deduces all template arguments:
     ///
@@ -182,15 +186,16 @@ public:
     template <class LayoutTag>
         requires std::is_same_v<LayoutTag, Layout>
     snowflake_generator(LayoutTag, Lease lease, Mark mark, const snowflake_options& options = {})
-        : snowflake_generator(std::forward<Lease>(lease), options, Clock(),
-                              std::forward<Mark>(mark)) {}
+        : snowflake_generator(std::forward<Lease>(lease), options,
+                              coterie::detail::default_clock<Clock>(), std::forward<Mark>(mark)) {}
 
-    /// Does the same with the clock and the sleeper of a test_environment.
-    template <coterie::detail::environment_with<Clock> Environment, std::same_as<Layout> LayoutTag>
-    snowflake_generator(const Environment& env, LayoutTag, Lease lease, Mark mark = Mark(),
+    /// Does the same with the clock and the sleeper of an environment.
+    template <coterie::detail::gives_environment_for<Clock> Environment,
+              std::same_as<Layout> LayoutTag>
+    snowflake_generator(Environment&& env, LayoutTag, Lease lease, Mark mark = Mark(),
                         const snowflake_options& options = {})
-        : snowflake_generator(std::forward<Lease>(lease), options, env.wall_clock(),
-                              std::forward<Mark>(mark), env) {}
+        : snowflake_generator(std::forward<Lease>(lease), options,
+                              coterie::detail::environment_in(env), std::forward<Mark>(mark)) {}
 
     snowflake_generator(const snowflake_generator&) = delete;
     snowflake_generator& operator=(const snowflake_generator&) = delete;
@@ -290,12 +295,26 @@ private:
 
     static constexpr std::int64_t epoch_ms() noexcept { return detail::epoch_ms<Layout>(); }
 
+    static constexpr bool may_share_word =
+        coterie::detail::may_show_machine_time<coterie::detail::wall_clock_of<Clock>>;
+
     /// The word that holds one more than the last number. It only grows. Requires: `adopt` has succeeded once.
     [[nodiscard]] auto& word() noexcept {
-        if constexpr (detail::machine_clock<Clock>)
+        if constexpr (may_share_word)
             return *next_;
         else
             return next_;
+    }
+
+    /// Chooses the word of the process on the machine's clock. Any other clock may be a test's, whose generators must be
+    /// independent.
+    void choose_word(std::uint64_t worker) noexcept {
+        if (!coterie::detail::shows_machine_time(clock_.get())) {
+            next_ = &own_word_;
+            return;
+        }
+        next_ = &detail::process_word<Layout>(worker);
+        if constexpr (std::is_same_v<std::remove_cvref_t<Mark>, no_mark>) outwait_earlier_process();
     }
 
     /// Waits, once in each process, until the unit of time has ended in which an earlier process may have made ids.
@@ -419,7 +438,7 @@ private:
     /// Reads the mark, and rules out all ids before it.
     expected<void, id_errc> start_at_mark();
 
-    std::conditional_t<detail::machine_clock<Clock>, std::atomic<std::uint64_t>*, cell> next_{};
+    std::conditional_t<may_share_word, std::atomic<std::uint64_t>*, cell> next_{};
     // The unit that this generator has checked its lease and mark for. Another one may have begun a later unit.
     cell opened_{no_unit};
     std::uint64_t node_ = 0;              // in its place in the id
@@ -431,7 +450,7 @@ private:
     detail::paced_clock<Clock> clock_;
     Lease lease_;
     [[no_unique_address]] Mark mark_;
-    [[no_unique_address]] Sleeper sleeper_;
+    [[no_unique_address]] coterie::detail::resolved_part<Sleeper, Clock> sleeper_;
     std::optional<worker_lease> adopted_;
     detail::offered_leases offered_;
     long process_ = coterie::detail::process_id();  // that called adopt last
@@ -440,6 +459,8 @@ private:
     std::atomic<std::uint64_t> resumed_{0};  // the unit that the mark made it begin with
     cell marked_{0};                         // units below this one are covered by the mark
     Sharing::lock marking_;
+    // Where next_ points if the clock turns out not to be the machine's.
+    std::atomic<std::uint64_t> own_word_{0};
     [[no_unique_address]] coterie::detail::mark_lock<std::remove_cvref_t<Mark>> mark_lock_;
 };
 
@@ -464,15 +485,15 @@ snowflake_generator(Layout, Lease&&, Mark&&, const snowflake_options& = {})
     -> snowflake_generator<Layout, system_clock, detail::deduced_lease<Lease>,
                            detail::deduced_mark<Mark>>;
 
-template <coterie::detail::environment Environment, snowflake_layout Layout, lease_source Lease,
-          high_water_mark Mark = no_mark>
-snowflake_generator(const Environment&, Layout, Lease&&, Mark&& = {}, const snowflake_options& = {})
-    -> snowflake_generator<Layout, typename Environment::wall_clock_type,
-                           detail::deduced_lease<Lease>, detail::deduced_mark<Mark>, Environment>;
+template <coterie::detail::gives_environment Environment, snowflake_layout Layout,
+          lease_source Lease, high_water_mark Mark = no_mark>
+snowflake_generator(Environment&&, Layout, Lease&&, Mark&& = {}, const snowflake_options& = {})
+    -> snowflake_generator<Layout, coterie::detail::environment_type<Environment>,
+                           detail::deduced_lease<Lease>, detail::deduced_mark<Mark>>;
 
 template <snowflake_layout Layout, class Clock, class Lease, class Mark, class Sleeper,
           class Sharing>
-    requires wall_clock<Clock> && lease_source<Lease> && high_water_mark<Mark>
+    requires clock_or_environment<Clock> && lease_source<Lease> && high_water_mark<Mark>
 snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::snowflake_generator(
     Lease lease, const snowflake_options& options, Clock clock, Mark mark, Sleeper sleeper)
     : options_(options),
@@ -480,14 +501,14 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::snowflake_gen
       clock_(std::forward<Clock>(clock)),
       lease_(std::forward<Lease>(lease)),
       mark_(std::forward<Mark>(mark)),
-      sleeper_(std::forward<Sleeper>(sleeper)) {
+      sleeper_(coterie::detail::resolve_part(std::forward<Sleeper>(sleeper), clock_.get())) {
     COTERIE_DETAIL_REQUIRE_VALID(options);
     static_cast<void>(adopt());
 }
 
 template <snowflake_layout Layout, class Clock, class Lease, class Mark, class Sleeper,
           class Sharing>
-    requires wall_clock<Clock> && lease_source<Lease> && high_water_mark<Mark>
+    requires clock_or_environment<Clock> && lease_source<Lease> && high_water_mark<Mark>
 expected<void, id_error>
 snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::adopt() {
     const auto refuse = [this](id_errc code) {
@@ -515,10 +536,7 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::adopt() {
     // The lock comes before the read of the mark. If it is not free yet, `move_mark` does both again.
     static_cast<void>(mark_lock_.take(mark_, detail::lock_number<Layout>(lease)));
     if (const auto started = start_at_mark(); !started.has_value()) return refuse(started.error());
-    if constexpr (detail::machine_clock<Clock>) next_ = &detail::process_word<Layout>(lease.worker);
-    if constexpr (detail::machine_clock<Clock> &&
-                  std::is_same_v<std::remove_cvref_t<Mark>, no_mark>)
-        outwait_earlier_process();
+    if constexpr (may_share_word) choose_word(lease.worker);
     opened_.store(no_unit, std::memory_order_relaxed);
     marking_.release();
     node_ = detail::place_role<Layout>(field_role::node, lease.worker);
@@ -530,7 +548,7 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::adopt() {
 
 template <snowflake_layout Layout, class Clock, class Lease, class Mark, class Sleeper,
           class Sharing>
-    requires wall_clock<Clock> && lease_source<Lease> && high_water_mark<Mark>
+    requires clock_or_environment<Clock> && lease_source<Lease> && high_water_mark<Mark>
 expected<typename snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::claimed_run,
          id_error>
 snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::claim(std::size_t n) {
@@ -608,7 +626,7 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::claim(std::si
 
 template <snowflake_layout Layout, class Clock, class Lease, class Mark, class Sleeper,
           class Sharing>
-    requires wall_clock<Clock> && lease_source<Lease> && high_water_mark<Mark>
+    requires clock_or_environment<Clock> && lease_source<Lease> && high_water_mark<Mark>
 expected<void, id_error> snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::open(
     std::uint64_t unit) {
     const worker_lease lease = lease_.current();
@@ -626,7 +644,7 @@ expected<void, id_error> snowflake_generator<Layout, Clock, Lease, Mark, Sleeper
 
 template <snowflake_layout Layout, class Clock, class Lease, class Mark, class Sleeper,
           class Sharing>
-    requires wall_clock<Clock> && lease_source<Lease> && high_water_mark<Mark>
+    requires clock_or_environment<Clock> && lease_source<Lease> && high_water_mark<Mark>
 expected<void, id_error> snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::cover(
     std::uint64_t unit) {
     // Far from the end of what is covered: nothing to do. In its second half somebody moves the mark,
@@ -650,7 +668,7 @@ expected<void, id_error> snowflake_generator<Layout, Clock, Lease, Mark, Sleeper
 
 template <snowflake_layout Layout, class Clock, class Lease, class Mark, class Sleeper,
           class Sharing>
-    requires wall_clock<Clock> && lease_source<Lease> && high_water_mark<Mark>
+    requires clock_or_environment<Clock> && lease_source<Lease> && high_water_mark<Mark>
 expected<void, id_error>
 snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::move_mark(std::uint64_t unit) {
     if (!mark_lock_.is_held()) {
@@ -671,7 +689,7 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::move_mark(std
 
 template <snowflake_layout Layout, class Clock, class Lease, class Mark, class Sleeper,
           class Sharing>
-    requires wall_clock<Clock> && lease_source<Lease> && high_water_mark<Mark>
+    requires clock_or_environment<Clock> && lease_source<Lease> && high_water_mark<Mark>
 expected<void, id_error>
 snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::take_over_mark() {
     using coterie::detail::lock_outcome;
@@ -688,7 +706,7 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::take_over_mar
 
 template <snowflake_layout Layout, class Clock, class Lease, class Mark, class Sleeper,
           class Sharing>
-    requires wall_clock<Clock> && lease_source<Lease> && high_water_mark<Mark>
+    requires clock_or_environment<Clock> && lease_source<Lease> && high_water_mark<Mark>
 expected<void, id_errc>
 snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::start_at_mark() {
     const auto mark = mark_.load();
@@ -713,7 +731,7 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::start_at_mark
 
 template <snowflake_layout Layout, class Clock, class Lease, class Mark, class Sleeper,
           class Sharing>
-    requires wall_clock<Clock> && lease_source<Lease> && high_water_mark<Mark>
+    requires clock_or_environment<Clock> && lease_source<Lease> && high_water_mark<Mark>
 expected<void, id_error> snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::next_n(
     std::span<id_type> out) {
     while (!out.empty()) {

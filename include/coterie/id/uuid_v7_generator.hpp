@@ -20,8 +20,9 @@
 
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
-#include <coterie/core/detail/environment.hpp>
+#include <coterie/core/detail/environment_parts.hpp>
 #include <coterie/core/entropy.hpp>
+#include <coterie/core/environment.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/os_entropy.hpp>
 #include <coterie/core/sleeper.hpp>
@@ -56,16 +57,22 @@ struct uuid_v7_options {
 
 /// Makes version 7 UUIDs, each larger than the last.
 ///
+/// `Clock` may be an environment, as in `uuid_v7_generator<any_environment>`. On an environment's clock, also through a
+/// filtered_clock, the entropy and the sleeper are by default those of that environment.
 /// A clock, entropy source or sleeper may be a reference type: then the generator shares it. With a manual clock
 /// `next` and `next_n` can wait only by a manual_sleeper.
 /// Errors: clock_regressed, sequence_exhausted, before_epoch, time_exhausted, no_entropy. The policy in the options
 /// decides about the first two. After an error the next call goes on.
 /// Complexity: one clock read, and 4 (method 1: 8) bytes of entropy. Thread safety: none; fork() is safe.
-template <class Clock = system_clock, class Entropy = os_entropy, class Sleeper = blocking_sleeper>
-    requires wall_clock<Clock> && entropy_source<Entropy>
+template <class Clock = system_clock,
+          class Entropy = coterie::detail::from_clock_or<Clock, os_entropy>,
+          class Sleeper = coterie::detail::from_clock_or<Clock, blocking_sleeper>>
+    requires clock_or_environment<Clock> &&
+             entropy_source<coterie::detail::resolved_part<Entropy, Clock>>
 class uuid_v7_generator {
 public:
-    explicit uuid_v7_generator(const uuid_v7_options& options = {}, Clock clock = Clock(),
+    explicit uuid_v7_generator(const uuid_v7_options& options = {},
+                               Clock clock = coterie::detail::default_clock<Clock>(),
                                Entropy entropy = Entropy(), Sleeper sleeper = Sleeper()) noexcept
         : engine_({options.clock, options.increment, options.headroom}, std::forward<Clock>(clock),
                   std::forward<Entropy>(entropy), std::forward<Sleeper>(sleeper)),
@@ -73,10 +80,10 @@ public:
         COTERIE_DETAIL_REQUIRE_VALID(options);
     }
 
-    /// Takes the clock, the entropy and the sleeper from a test_environment: `id::uuid_v7_generator ids(env)`.
-    template <coterie::detail::environment_with<Clock> Environment>
-    explicit uuid_v7_generator(const Environment& env, const uuid_v7_options& options = {}) noexcept
-        : uuid_v7_generator(options, env.wall_clock(), env, env) {}
+    /// Takes the clock, the entropy and the sleeper from an environment: `id::uuid_v7_generator ids(env)`.
+    template <coterie::detail::gives_environment_for<Clock> Environment>
+    explicit uuid_v7_generator(Environment&& env, const uuid_v7_options& options = {}) noexcept
+        : uuid_v7_generator(options, coterie::detail::environment_in(env)) {}
 
     /// Returns the next id. It may wait, at most options.clock.max_wait, if the policy says so.
     [[nodiscard]] expected<uuid, id_error> next() {
@@ -136,8 +143,8 @@ private:
 
 // --- details ---------------------------------------------------------------------------------------
 
-template <coterie::detail::environment Environment>
-uuid_v7_generator(const Environment&, const uuid_v7_options& = {})
-    -> uuid_v7_generator<typename Environment::wall_clock_type, Environment, Environment>;
+template <coterie::detail::gives_environment Environment>
+uuid_v7_generator(Environment&&, const uuid_v7_options& = {})
+    -> uuid_v7_generator<coterie::detail::environment_type<Environment>>;
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::id

@@ -105,7 +105,7 @@ struct call_report {
 
 /// The clock, sleeper, random generator, budget and observer of a call.
 ///
-/// All of them must outlive the call. Without a budget, retries are not limited. A test_environment can
+/// All of them must outlive the call. Without a budget, retries are not limited. An environment can
 /// be all of the first three: `retry_environment{env, env, env, budget}`.
 template <monotonic_clock Clock, class Sleeper, random_bit_generator Random,
           budget Budget = no_budget, observer Observer = no_observer>
@@ -144,18 +144,6 @@ constexpr attempt_failure to_attempt_failure(Classified classified) {
         return {failure(std::move(classified))};
     }
 }
-
-/// A retry_environment with copies of a test_environment, for a call that outlasts the function that began it.
-template <class Environment>
-struct owned_environment {
-    explicit owned_environment(const Environment& env) : clock(env), sleeper(env), random(env) {}
-
-    Environment clock;
-    Environment sleeper;
-    Environment random;
-    no_budget& budget = endless_budget;
-    no_observer& observer = nobody;
-};
 
 }  // namespace detail
 

@@ -18,11 +18,12 @@
 #include <type_traits>
 #include <utility>
 
-#include <coterie/core/detail/environment.hpp>
+#include <coterie/core/environment.hpp>
 #include <coterie/core/sleeper.hpp>
 #include <coterie/retry/backoff.hpp>
 #include <coterie/retry/call_state.hpp>  // IWYU pragma: export
 #include <coterie/retry/deadline.hpp>
+#include <coterie/retry/detail/call_environment.hpp>
 #include <coterie/retry/detail/call_result.hpp>
 #include <coterie/retry/detail/passage.hpp>
 #include <coterie/retry/gate.hpp>  // IWYU pragma: export
@@ -113,38 +114,65 @@ public:
         return detail::call_with_policy(policy, until, here, gates_);
     }
 
-    /// Makes a call in a test_environment, whose time advances instead of a wait.
-    template <backoff_policy Backoff = exponential_backoff<>,
-              coterie::detail::environment Environment, class Operation, class Classify>
+    /// Makes a call in an environment that can wait.
+    template <environment Environment, backoff_policy Backoff = exponential_backoff<>,
+              class Operation, class Classify>
+    [[nodiscard]] auto call(const Environment& env, const retry_policy<Backoff>& policy,
+                            deadline until, Operation&& operation, Classify&& classify) const {
+        return call(policy, until, detail::blocking_parts(env), operation, classify);
+    }
+
+    /// Makes a call in an environment, as a coroutine. For the timer, see retry_async().
+    template <template <class...> class Task, class Result, environment Environment,
+              backoff_policy Backoff = exponential_backoff<>, class Operation, class Classify,
+              class... Timer>
+    [[nodiscard]] auto call_async(const Environment& env, const retry_policy<Backoff>& policy,
+                                  deadline until, Operation operation, Classify classify,
+                                  Timer... timer) const {
+        return detail::await_attempts<Task, Result, detail::guarded<Result>>(
+            policy, until, detail::awaiting_parts(env, std::move(timer)...), gates_,
+            std::move(operation), std::move(classify));
+    }
+
+    /// Begins a call in any environment, also in that of a host. The call keeps a copy of it.
+    template <environment Environment, backoff_policy Backoff>
+    [[nodiscard]] auto start(const Environment& env, const retry_policy<Backoff>& policy,
+                             deadline until = {}) const {
+        return call_state(policy, until, detail::owned_environment<Environment>(env), gates_);
+    }
+    template <environment Environment, backoff_policy Backoff = exponential_backoff<>>
+    [[nodiscard]] auto start(const Environment& env, const retry_policy<Backoff>&& policy,
+                             deadline until = {}) const {
+        return detail::call_with_policy(policy, until, detail::owned_environment<Environment>(env),
+                                        gates_);
+    }
+
+    /// These take the environment in the place of a retry_environment.
+    template <backoff_policy Backoff = exponential_backoff<>, environment Environment,
+              class Operation, class Classify>
     [[nodiscard]] auto call(const retry_policy<Backoff>& policy, deadline until,
                             const Environment& env, Operation&& operation,
                             Classify&& classify) const {
-        return call(policy, until, retry_environment{env, env, env}, operation, classify);
+        return call(env, policy, until, operation, classify);
     }
-
-    /// Makes a call in a test_environment, as a coroutine that does not suspend for a backoff.
     template <template <class...> class Task, class Result,
-              backoff_policy Backoff = exponential_backoff<>,
-              coterie::detail::environment Environment, class Operation, class Classify>
+              backoff_policy Backoff = exponential_backoff<>, environment Environment,
+              class Operation, class Classify>
     [[nodiscard]] auto call_async(const retry_policy<Backoff>& policy, deadline until,
                                   const Environment& env, Operation operation,
                                   Classify classify) const {
-        return detail::await_attempts<Task, Result, detail::guarded<Result>>(
-            policy, until, detail::owned_environment(env), gates_, std::move(operation),
-            std::move(classify));
+        return call_async<Task, Result>(env, policy, until, std::move(operation),
+                                        std::move(classify));
     }
-
-    /// Begins a call in a test_environment, whose time you advance.
-    template <backoff_policy Backoff, coterie::detail::environment Environment>
+    template <backoff_policy Backoff, environment Environment>
     [[nodiscard]] auto start(const retry_policy<Backoff>& policy, deadline until,
                              const Environment& env) const {
-        return call_state(policy, until, detail::owned_environment(env), gates_);
+        return start(env, policy, until);
     }
-    template <backoff_policy Backoff = exponential_backoff<>,
-              coterie::detail::environment Environment>
+    template <backoff_policy Backoff = exponential_backoff<>, environment Environment>
     [[nodiscard]] auto start(const retry_policy<Backoff>&& policy, deadline until,
                              const Environment& env) const {
-        return detail::call_with_policy(policy, until, detail::owned_environment(env), gates_);
+        return start(env, std::move(policy), until);
     }
 
 private:

@@ -14,10 +14,12 @@
 #include <type_traits>
 #include <utility>
 
-#include <coterie/core/detail/environment.hpp>
+#include <coterie/core/environment.hpp>
+#include <coterie/core/sleeper.hpp>
 #include <coterie/retry/backoff.hpp>
 #include <coterie/retry/call_state.hpp>
 #include <coterie/retry/deadline.hpp>
+#include <coterie/retry/detail/call_environment.hpp>
 #include <coterie/retry/detail/call_result.hpp>
 #include <coterie/retry/retry_call.hpp>
 #include <coterie/retry/retry_state.hpp>
@@ -50,13 +52,24 @@ Task<retried<Reported>> await_attempts(Policy policy, deadline until, Environmen
         }
         const auto& error = result.error();
         if (const auto next = call.on_error(error, detail::to_attempt_failure(classify(error)))) {
-            if constexpr (coterie::detail::environment<
-                              std::remove_cvref_t<decltype(here.sleeper)>>) {
-                here.sleeper.sleep_until(*next);
+            using sleeper_type = std::remove_cvref_t<decltype(here.sleeper)>;
+            bool is_time = false;
+            if constexpr (environment<sleeper_type>) {
+                static_assert(coterie::detail::manual<sleeper_type>,
+                              "Only a test_environment waits without blocking the event loop. Pass "
+                              "the environment as the first argument, and a timer as the last");
+                if constexpr (waiting_environment<sleeper_type>)
+                    is_time = here.sleeper.sleep_until(*next);
+            } else if constexpr (is_timer_in<sleeper_type>) {
+                if (const auto skipped = here.sleeper.skip_to(*next)) {
+                    is_time = *skipped;
+                } else {
+                    is_time = co_await here.sleeper.timer.sleep_until(*next);
+                }
             } else {
-                const bool is_time = co_await here.sleeper.sleep_until(*next);
-                if (!is_time) call.cancel();
+                is_time = co_await here.sleeper.sleep_until(*next);
             }
+            if (!is_time) call.cancel();
         }
         if (!call.begin_attempt())
             co_return detail::last_error<failed>(call, std::move(result.error()));
@@ -85,16 +98,32 @@ template <template <class...> class Task, class Result,
         std::move(policy), until, here, std::tuple(), std::move(operation), std::move(classify));
 }
 
-/// Does the same in a test_environment. The coroutine advances its time, and does not suspend for a backoff.
+/// Does the same in an environment.
+///
+/// `co_await timer.sleep_until(t)` waits for the environment's steady time, and gives false if it was cancelled. A
+/// test_environment, also within an any_environment, advances its time instead, and the coroutine does not suspend. Only
+/// with a plain test_environment may the timer be left out.
+template <template <class...> class Task, class Result, environment Environment,
+          backoff_policy Backoff = exponential_backoff<>, class Operation, class Classify,
+          class... Timer>
+[[nodiscard]] Task<detail::retried<Result>> retry_async(const Environment& env,
+                                                        retry_policy<Backoff> policy,
+                                                        deadline until, Operation operation,
+                                                        Classify classify, Timer... timer) {
+    return detail::await_attempts<Task, Result, Result>(
+        std::move(policy), until, detail::awaiting_parts(env, std::move(timer)...), std::tuple(),
+        std::move(operation), std::move(classify));
+}
+
+/// Takes a test_environment in the place of a retry_environment.
 template <template <class...> class Task, class Result,
-          backoff_policy Backoff = exponential_backoff<>, coterie::detail::environment Environment,
-          class Operation, class Classify>
+          backoff_policy Backoff = exponential_backoff<>, environment Environment, class Operation,
+          class Classify>
 [[nodiscard]] Task<detail::retried<Result>> retry_async(retry_policy<Backoff> policy,
                                                         deadline until, const Environment& env,
                                                         Operation operation, Classify classify) {
-    return detail::await_attempts<Task, Result, Result>(
-        std::move(policy), until, detail::owned_environment(env), std::tuple(),
-        std::move(operation), std::move(classify));
+    return retry::retry_async<Task, Result>(env, std::move(policy), until, std::move(operation),
+                                            std::move(classify));
 }
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::retry

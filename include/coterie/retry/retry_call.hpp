@@ -15,12 +15,13 @@
 #include <type_traits>
 #include <utility>
 
-#include <coterie/core/detail/environment.hpp>
+#include <coterie/core/environment.hpp>
 #include <coterie/core/sleeper.hpp>
 #include <coterie/retry/attempt.hpp>  // IWYU pragma: export
 #include <coterie/retry/backoff.hpp>
 #include <coterie/retry/call_state.hpp>
 #include <coterie/retry/deadline.hpp>
+#include <coterie/retry/detail/call_environment.hpp>
 #include <coterie/retry/detail/call_result.hpp>
 #include <coterie/retry/retry_state.hpp>
 
@@ -74,12 +75,20 @@ template <backoff_policy Backoff = exponential_backoff<>, class Clock, sleeper S
     return detail::make_attempts<result>(call, here.sleeper, operation, classify);
 }
 
-/// Does the same in a test_environment, whose time advances instead of a wait.
-template <backoff_policy Backoff = exponential_backoff<>, coterie::detail::environment Environment,
-          class Operation, class Classify>
+/// Does the same in an environment that can wait.
+template <environment Environment, backoff_policy Backoff = exponential_backoff<>, class Operation,
+          class Classify>
+[[nodiscard]] auto retry_call(const Environment& env, const retry_policy<Backoff>& policy,
+                              deadline until, Operation&& operation, Classify&& classify) {
+    return retry::retry_call(policy, until, detail::blocking_parts(env), operation, classify);
+}
+
+/// Takes the environment in the place of a retry_environment.
+template <backoff_policy Backoff = exponential_backoff<>, environment Environment, class Operation,
+          class Classify>
 [[nodiscard]] auto retry_call(const retry_policy<Backoff>& policy, deadline until,
                               const Environment& env, Operation&& operation, Classify&& classify) {
-    return retry::retry_call(policy, until, retry_environment{env, env, env}, operation, classify);
+    return retry::retry_call(env, policy, until, operation, classify);
 }
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::retry

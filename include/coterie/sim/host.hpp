@@ -139,6 +139,8 @@ public:
     [[nodiscard]] steady_time now() const override { return self_.now(); }
     /// Returns the time of the machine's wall clock.
     [[nodiscard]] wall_time wall_now() const override { return self_.wall_now(); }
+    /// Returns true.
+    [[nodiscard]] bool is_simulated() const noexcept override { return true; }
     /// Returns the address of the node, which is its name in a simulated world.
     [[nodiscard]] std::string address() const override { return name(); }
     bool learn(const std::string& peer, std::string_view address) override {

@@ -14,7 +14,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
-#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -23,7 +22,7 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/small_vector.hpp>
 #include <coterie/core/detail/type_tag.hpp>
-#include <coterie/core/entropy.hpp>
+#include <coterie/core/event_loop_environment.hpp>  // IWYU pragma: export
 #include <coterie/core/expected.hpp>
 #include <coterie/core/file_system.hpp>
 #include <coterie/core/random.hpp>
@@ -38,8 +37,11 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
-class node_environment;
+class node;
 class world;
+
+/// The environment of a simulated node.
+using node_environment = event_loop_environment<node>;
 
 /// The id of a timer, to cancel it.
 struct timer_id {
@@ -89,9 +91,10 @@ public:
     [[nodiscard]] auto steady_clock() const noexcept;
     [[nodiscard]] auto wall_clock() const noexcept;
 
-    /// Returns the clocks and the randomness of the node for generators and logical clocks, in the place of a
-    /// test_environment: `id::ulid_generator ids(self.environment())`.
-    [[nodiscard]] node_environment environment() noexcept;
+    /// Returns the clocks and the randomness of the node, for generators and logical clocks.
+    [[nodiscard]] node_environment environment() noexcept { return node_environment(*this); }
+    /// Returns true.
+    [[nodiscard]] static constexpr bool is_simulated() noexcept { return true; }
 
     /// Returns the random numbers of the node. The stream goes on after a restart.
     [[nodiscard]] rng& random() noexcept { return random_; }
@@ -263,44 +266,6 @@ inline auto node::wall_clock() const noexcept {
     };
     return clock{this};
 }
-
-/// The clocks and the randomness of a node, for all that takes a test_environment. It refers to the node.
-class node_environment {
-public:
-    using wall_clock_type = decltype(std::declval<node&>().wall_clock());
-    using result_type = std::uint64_t;
-    static constexpr bool shares_time_with_copies = true;
-
-    explicit node_environment(node& self) noexcept : self_(&self) {}
-
-    /// The clocks of the node.
-    [[nodiscard]] steady_time now() const noexcept { return self_->now(); }
-    [[nodiscard]] wall_clock_type wall_clock() const noexcept { return self_->wall_clock(); }
-
-    /// The functions of a random generator and of an entropy source. Both draw from `node::random`.
-    result_type operator()() const noexcept { return self_->random()(); }
-    [[nodiscard]] static constexpr result_type min() noexcept { return rng::min(); }
-    [[nodiscard]] static constexpr result_type max() noexcept { return rng::max(); }
-    [[nodiscard]] expected<void, entropy_errc> fill(std::span<std::byte> out) const noexcept {
-        return seeded_entropy(self_->random()()).fill(out);
-    }
-
-    /// Returns false, because no time passes within a call. A generator that would wait returns its error instead.
-    bool sleep_for(std::chrono::nanoseconds /*d*/) const noexcept { return false; }
-    /// Does not compile, because a blocking retry would give up after its first attempt.
-    template <class TimePoint>
-    bool sleep_until(TimePoint /*t*/) const noexcept {
-        static_assert(sizeof(TimePoint) == 0,
-                      "A simulated node cannot block. Include adapt/sim_retry.hpp, and write "
-                      "co_await adapt::with_retry(self, policy, operation)");
-        return false;
-    }
-
-private:
-    node* self_;
-};
-
-inline node_environment node::environment() noexcept { return node_environment(*this); }
 
 #if COTERIE_DETAIL_DEFINITIONS
 

@@ -16,6 +16,7 @@
 #include <utility>
 
 #include <coterie/core/assert.hpp>
+#include <coterie/core/detail/environment_parts.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/fork.hpp>
 #include <coterie/id/clock_policy.hpp>
@@ -54,8 +55,8 @@ public:
         : options_(options),
           allowed_(options.clock),
           clock_(std::forward<Clock>(clock)),
-          entropy_(std::forward<Entropy>(entropy)),
-          sleeper_(std::forward<Sleeper>(sleeper)) {
+          entropy_(coterie::detail::resolve_part(std::forward<Entropy>(entropy), clock_.get())),
+          sleeper_(coterie::detail::resolve_part(std::forward<Sleeper>(sleeper), clock_.get())) {
         COTERIE_DETAIL_REQUIRE_VALID(options);
     }
 
@@ -299,8 +300,8 @@ private:
     monotonic_options options_;
     allowed_ahead allowed_;
     paced_clock<Clock> clock_;
-    [[no_unique_address]] Entropy entropy_;
-    [[no_unique_address]] Sleeper sleeper_;
+    [[no_unique_address]] coterie::detail::resolved_part<Entropy, Clock> entropy_;
+    [[no_unique_address]] coterie::detail::resolved_part<Sleeper, Clock> sleeper_;
     fork_wiped<state> state_;
 };
 

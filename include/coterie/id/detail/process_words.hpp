@@ -11,9 +11,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <string_view>
-#include <type_traits>
 
-#include <coterie/core/clock.hpp>
 #include <coterie/core/detail/bits.hpp>
 #include <coterie/core/detail/platform.hpp>
 #include <coterie/core/detail/type_name.hpp>
@@ -28,10 +26,6 @@ COTERIE_DETAIL_PROCESS_WIDE inline constinit std::atomic<std::uint64_t> process_
 }
 
 namespace coterie::inline COTERIE_DETAIL_ABI::id::detail {
-
-/// Generators on any other clock may be a test's, and must be independent.
-template <class Clock>
-concept machine_clock = coterie::detail::shows_machine_time<std::remove_cvref_t<Clock>>;
 
 /// The process that has waited for a new unit of this layout. A child of fork() has another id, so it waits too.
 template <class Layout>

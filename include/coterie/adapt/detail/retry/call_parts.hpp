@@ -3,15 +3,11 @@
 
 // The short forms of the arguments of with_retry(), retry_on() and their coroutines.
 
-#include <cstdint>
 #include <optional>
 #include <system_error>  // IWYU pragma: keep
 #include <type_traits>
 #include <utility>
 
-#include <coterie/core/clock.hpp>
-#include <coterie/core/detail/start_number.hpp>
-#include <coterie/core/random.hpp>
 #include <coterie/retry/attempt.hpp>
 #include <coterie/retry/error.hpp>
 #include <coterie/retry/result_traits.hpp>
@@ -71,25 +67,11 @@ auto start_attempt(Operation& operation, [[maybe_unused]] retry::attempt a) {
 template <class Operation>
 using attempt_result = decltype(detail::start_attempt(std::declval<Operation&>(), {}));
 
-/// A generator for jitter that is seeded at its first draw, so that a successful call needs no system call.
-class lazy_rng {
-public:
-    static constexpr std::uint64_t min() noexcept { return rng::min(); }
-    static constexpr std::uint64_t max() noexcept { return rng::max(); }
-
-    std::uint64_t operator()() noexcept {
-        if (!random_)
-            random_.emplace(coterie::detail::start_number("retry", 0, steady_clock::now()));
-        return (*random_)();
-    }
-
-private:
-    std::optional<rng> random_;
-};
-
-/// Returns the retry_environment of a call with these retry_options.
-auto environment_of(auto& clock, auto& sleeper, auto& random, const auto& options) {
-    retry::retry_environment here{clock, sleeper, random, options.budget, options.observer};
+/// Returns the retry_environment of a call with these retry_options. It refers to the clock, the sleeper and the
+/// generator of `parts`.
+auto environment_of(auto&& parts, const auto& options) {
+    retry::retry_environment here{parts.clock, parts.sleeper, parts.random, options.budget,
+                                  options.observer};
     if constexpr (requires { here.report = options.report; }) here.report = options.report;
     return here;
 }
