@@ -62,6 +62,9 @@ WITHOUT_TEXT = {
     "retry/replay_window.hpp", "sim/script_error.hpp",
 }
 
+# It specialises bad_expected_access for each type with a text, so each file that can name such a type must see it.
+EXCEPTION = "core/detail/bad_access.hpp"
+
 
 def room_of(header):
     """The room of a header; of what lies in none, such as coterie.hpp and check.hpp, the empty string."""
@@ -203,10 +206,14 @@ def check_umbrellas(names):
 
 
 def check_texts(names):
-    """Yields headers whose types have a text, but without to_string()."""
-    for header in sorted(names - WITHOUT_TEXT):
-        has_text = re.search(r"\b(?:describe|append_to|to_chars)\(", (headers.LIBRARY / header).read_text())
-        if has_text and "core/text.hpp" not in headers.reached_from(header):
+    """Yields headers whose types have a text, but without to_string() or without the exception that holds it."""
+    for header in sorted(names - {EXCEPTION}):
+        if not re.search(r"\b(?:describe|append_to|append_error_text|to_chars)\(", (headers.LIBRARY / header).read_text()):
+            continue
+        reached = headers.reached_from(header)
+        if EXCEPTION not in reached:
+            yield f"{header} does not reach core/error.hpp, so that value() would throw another class where it is alone"
+        if "core/text.hpp" not in reached and header not in WITHOUT_TEXT:
             yield f"{header} does not reach core/text.hpp, so that to_string() is missing where its types are printed"
 
 

@@ -22,10 +22,12 @@
 #include <coterie/core/call_error.hpp>
 #include <coterie/core/entropy.hpp>
 #include <coterie/core/error.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/file_system.hpp>
 #include <coterie/core/high_water_mark.hpp>
 #include <coterie/core/host_status.hpp>
 #include <coterie/core/record_log_error.hpp>
+#include <coterie/core/text.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/anti_entropy.hpp>
 #include <coterie/crdt/error.hpp>
@@ -79,6 +81,7 @@ void check_code(const std::error_code& code, const std::string& name, int value,
 /// Checks the enumerators up to `last`. `offset` is 0 for an enum whose first enumerator means success.
 template <class E>
 void check_enum(const char* name, E last, int offset = 1) {
+    CHECK_THROWS_WITH((expected<int, E>(unexpect, last).value()), describe(last));
     for (int i = 1 - offset; i <= static_cast<int>(last); ++i)
         check_code(static_cast<E>(i), name, i + offset, describe(static_cast<E>(i)));
 }
@@ -87,6 +90,7 @@ template <class Error, class E>
 bool converts_as(E code) {
     Error error{};
     error.code = code;
+    CHECK_THROWS_WITH((expected<int, Error>(unexpect, error).value()), coterie::to_string(error));
     return std::error_code(error) == code;
 }
 

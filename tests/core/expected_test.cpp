@@ -12,13 +12,17 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/core/detail/bad_access.hpp>
 #include <coterie/core/detail/platform.hpp>
+#include <coterie/core/error.hpp>
 #include <coterie/core/expected.hpp>
 
 #include "support/catch.hpp"
 
 using coterie::bad_expected_access;
 using coterie::expected;
+using coterie::parse_errc;
+using coterie::parse_error;
 using coterie::unexpect;
 using coterie::unexpected;
 
@@ -216,6 +220,30 @@ TEST_CASE("value() of an expected throws its error") {
     CHECK_THROWS_AS(text(unexpect).value(), std::exception);
     CHECK(bad.value_or(9) == 9);
     CHECK(number(1).value_or(9) == 1);
+}
+
+TEST_CASE("the exception for an error of the library has its text, and outlives the result") {
+    const parse_error error{parse_errc::invalid_character, 7};
+    CHECK_THROWS_WITH((expected<void, parse_errc>(unexpect, error.code).value()),
+                      "invalid character");
+
+    std::string logged;
+    try {
+        (void)expected<int, parse_error>(unexpect, error).value();
+    } catch (const bad_expected_access<parse_error>& e) {
+        CHECK(e.error() == error);
+        const bad_expected_access<void>& base = e;
+        logged = base.what();
+    }
+    CHECK(logged == "invalid character at position 7");
+}
+
+TEST_CASE("the exception for a user's error is the same whether the library is included or not") {
+    struct own_error {
+        void append_to(std::string& out) const { out += "own"; }
+    };
+    STATIC_REQUIRE(!coterie::detail::library_error<own_error>);
+    STATIC_REQUIRE(!coterie::detail::library_error<std::pair<parse_errc, int>>);
 }
 
 TEST_CASE("expected compares its state first, also at compile time") {

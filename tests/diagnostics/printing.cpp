@@ -56,6 +56,10 @@ std::string text(const shop::offer& offer) {
     return coterie::to_string(offer);  // error: no text: give its type COTERIE_FIELDS
 }
 
+std::string text(const shop::percent& share) {
+    return coterie::to_string(share);  // error: no text: give it COTERIE_FIELDS
+}
+
 std::string formatted(const discounts& set) {
     return fmt::format("{}", set);  // error: no text: give its type COTERIE_FIELDS
 }

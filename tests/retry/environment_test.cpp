@@ -1,10 +1,14 @@
 // SPDX-License-Identifier: BSL-1.0
 
-// Each form of a retried call in a test_environment.
+// Each form of a retried call in an environment.
 
 #include <chrono>
 #include <cstdint>
+#include <string>
+#include <system_error>
 
+#include <coterie/core/any_environment.hpp>
+#include <coterie/core/clock.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/test_environment.hpp>
 #include <coterie/retry/backoff.hpp>
@@ -32,6 +36,11 @@ constexpr retry::retry_policy<retry::constant_backoff<>> policy{.backoff = {hour
 response unavailable(retry::attempt) { return coterie::unexpected(503); }
 test::task<response> await_unavailable(retry::attempt a) { co_return unavailable(a); }
 retry::failure transient(int) { return retry::error_class::transient; }
+
+struct timer_of {
+    test::event_loop* loop;
+    [[nodiscard]] auto sleep_until(steady_time t) const { return loop->sleep_until(t); }
+};
 
 }  // namespace
 
@@ -106,4 +115,65 @@ TEST_CASE("each form takes a policy in braces") {
     auto own = gates.start({.max_attempts = 7}, {}, here);
     check_steps(tested);
     check_steps(own);
+}
+
+TEST_CASE("each form takes an any_environment first, and waits in the time of its test") {
+    const test_environment held(1);
+    const any_environment env = held;
+    const auto until = retry::deadline::in(hours(30), env.now());
+    const retry::pipeline<> gates;
+    test::event_loop loop;
+    const auto check = [](const auto& result) { CHECK(result.error().attempts == 5); };
+    SECTION("retry_call") { check(retry::retry_call(env, policy, until, unavailable, transient)); }
+    SECTION("call") { check(gates.call(env, policy, until, unavailable, transient)); }
+    SECTION("retry_async") {
+        check(retry::retry_async<test::task, response>(env, policy, until, await_unavailable,
+                                                       transient, timer_of{&loop})
+                  .result());
+    }
+    SECTION("call_async") {
+        check(gates
+                  .call_async<test::task, response>(env, policy, until, await_unavailable,
+                                                    transient, timer_of{&loop})
+                  .result());
+    }
+    SECTION("start") {
+        auto call = gates.start(env, policy, until);
+        while (call.begin_attempt()) {
+            if (const auto next = call.on_error(503, transient(503))) env.sleep_until(*next);
+        }
+    }
+    CHECK(held.elapsed() == hours(28));
+    CHECK(loop.timers() == 0);
+}
+
+TEST_CASE("a coroutine on the machine awaits its timer, and does not block") {
+    test::event_loop loop;
+    const auto call = retry::retry_async<test::task, response>(
+        any_environment(), policy, {}, await_unavailable, transient, timer_of{&loop});
+    REQUIRE(loop.timers() == 1);
+    CHECK(loop.next_timer() > steady_clock::now() + hours(6));
+    loop.cancel_all();
+    REQUIRE(call.is_done());
+    CHECK(call.result().error().reason == retry::stop_reason::cancelled);
+}
+
+TEST_CASE("the exception of a failed call names the last error, and why the call has ended") {
+    const test_environment env(1);
+    const auto failing = []<class Error>(const Error& error) {
+        return [error](retry::attempt) { return expected<int, Error>(unexpect, error); };
+    };
+    const auto always = [](const auto&) -> retry::failure { return retry::error_class::transient; };
+    const retry::retry_policy<> twice{.max_attempts = 2};
+    const std::string ending =
+        std::string(" (") + describe(retry::stop_reason::attempts_exhausted) + " after 2 attempts)";
+    const auto timed_out = std::make_error_code(std::errc::timed_out);
+
+    CHECK_THROWS_WITH(retry::retry_call(env, twice, {}, failing(503), always).value(),
+                      "503" + ending);
+    CHECK_THROWS_WITH(retry::retry_call(env, twice, {}, failing(timed_out), always).value(),
+                      timed_out.message() + ending);
+    CHECK_THROWS_WITH(
+        retry::pipeline<>().call(env, twice, {}, failing(std::string("a\nb")), always).value(),
+        "a\\nb" + ending);
 }

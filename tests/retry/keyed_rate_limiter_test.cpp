@@ -153,6 +153,9 @@ TEST_CASE("each key has its own burst, and a refusal has the exact wait") {
     CHECK(refused.error() == rate_refusal{milliseconds(2500)});
     CHECK(refused.error().retry_after_seconds() == 3);
     CHECK(!refused.error().exceeds_burst());
+    CHECK_THROWS_WITH(refused.value(), "rate limit exceeded, retry after 3 s");
+    CHECK_THROWS_WITH(limiter.try_take("a", opening, 3).value(),
+                      "cost exceeds the burst of the rate limit");
     CHECK(!limiter.try_take("a", opening + milliseconds(2500) - nanoseconds(1)).has_value());
     CHECK(limiter.try_take("a", opening + milliseconds(2500)).has_value());
     CHECK(limiter.size() == 2);

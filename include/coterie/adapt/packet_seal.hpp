@@ -15,6 +15,7 @@
 
 #include <coterie/core/crc32c.hpp>
 #include <coterie/core/detail/bits.hpp>
+#include <coterie/core/error.hpp>  // IWYU pragma: export
 #include <coterie/core/expected.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt {

@@ -34,6 +34,8 @@ namespace coterie {
 // clang-format off: compilers quote this line in their error
 /// Refuses a value with a part that cannot be printed.
 std::string to_string(detail::value_without_text) = delete;  // A field or an element has no text: give its type COTERIE_FIELDS or append_to(std::string&), or an enum describe().
+/// Refuses any other type. An ellipsis loses to every other function.
+std::string to_string(...) = delete;  // This type has no text: give it COTERIE_FIELDS or append_to(std::string&), or an enum describe().
 // clang-format on
 
 }  // namespace coterie

@@ -13,6 +13,7 @@
 #include <type_traits>
 
 #include <coterie/core/detail/bits.hpp>
+#include <coterie/core/error.hpp>  // IWYU pragma: export
 #include <coterie/core/expected.hpp>
 #include <coterie/core/random.hpp>
 

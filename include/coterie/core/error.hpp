@@ -2,7 +2,7 @@
 #pragma once
 
 // The errors of the library: expected<T, E>, where E is an enum with a name for each cause, or a struct that also
-// says where it happened. Nothing throws.
+// says where it happened. Nothing throws but `value()`, whose exception has the text of the error.
 //
 // Every error enum has a function `describe(e)`, which returns a short phrase in lower case. Errors that hold more
 // also have `append_to(out)`. `to_string` (core/text.hpp) and the formatters (adapt/fmt.hpp) print both.
@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <type_traits>
 
+#include <coterie/core/detail/bad_access.hpp>
 #include <coterie/core/detail/platform.hpp>
 #include <coterie/core/expected.hpp>  // IWYU pragma: export
 

@@ -5,7 +5,7 @@
 
 #include <cstdint>
 
-#include <coterie/core/detail/platform.hpp>
+#include <coterie/core/error.hpp>  // IWYU pragma: export
 
 namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 

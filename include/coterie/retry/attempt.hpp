@@ -7,10 +7,12 @@
 #include <chrono>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <type_traits>
 #include <utility>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/error_text.hpp>
 #include <coterie/core/detail/platform.hpp>
 #include <coterie/core/detail/printer.hpp>
 #include <coterie/core/random.hpp>
@@ -152,6 +154,12 @@ template <class Clock, class Sleeper, class Random, class... Rest>
 retry_environment(Clock&, Sleeper&, Random&, Rest&...)
     -> retry_environment<Clock, Sleeper, Random, Rest...>;
 #endif
+
+/// Gives the exception of `value()` its text.
+template <class E>
+void append_error_text(std::string& out, const retry_error<E>& error) {
+    coterie::detail::append_printed(out, error);
+}
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::retry
 

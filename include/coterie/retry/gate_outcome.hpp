@@ -7,8 +7,10 @@
 #include <concepts>
 #include <cstdint>
 #include <optional>
+#include <string>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/error_text.hpp>
 #include <coterie/core/detail/printer.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/retry/error.hpp>
@@ -79,9 +81,15 @@ struct gate_error {
     return gate_outcome::nothing;
 }
 
-}  // namespace coterie::inline COTERIE_DETAIL_ABI::retry
-
 // --- details ---------------------------------------------------------------------------------------
+
+/// Gives the exception of `value()` its text.
+template <class E>
+void append_error_text(std::string& out, const gate_error<E>& error) {
+    coterie::detail::append_printed(out, error);
+}
+
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::retry
 
 template <class E>
 struct coterie::detail::printer<coterie::retry::gate_error<E>> {

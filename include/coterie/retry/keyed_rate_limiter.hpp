@@ -21,6 +21,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <string>
 
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/checked.hpp>
@@ -29,6 +30,7 @@
 #include <coterie/core/detail/sharing.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/hash_key.hpp>
+#include <coterie/core/text.hpp>  // IWYU pragma: export
 #include <coterie/retry/deadline.hpp>
 #include <coterie/retry/detail/bucket_table.hpp>
 #include <coterie/retry/detail/token_meter.hpp>
@@ -74,6 +76,13 @@ struct rate_refusal {
     [[nodiscard]] constexpr std::int64_t retry_after_seconds() const noexcept {
         if (wait.count() <= 0) return 1;
         return (wait.count() - 1) / 1'000'000'000 + 1;
+    }
+
+    /// Appends "rate limit exceeded, retry after 3 s" to a string.
+    void append_to(std::string& out) const {
+        out += exceeds_burst() ? "cost exceeds the burst of the rate limit"
+                               : "rate limit exceeded, retry after " +
+                                     std::to_string(retry_after_seconds()) + " s";
     }
 
     friend constexpr bool operator==(const rate_refusal&, const rate_refusal&) = default;

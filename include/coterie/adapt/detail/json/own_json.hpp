@@ -10,8 +10,8 @@
 #include <nlohmann/json.hpp>  // IWYU pragma: keep
 #include <nlohmann/json_fwd.hpp>
 
-#include <coterie/adapt/detail/text/enum_names.hpp>
 #include <coterie/adapt/detail/text/named_fields.hpp>
+#include <coterie/core/detail/type_name.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
@@ -38,8 +38,7 @@ concept needs_json_probe = std::is_enum_v<T> || coterie::detail::container_field
 
 /// nlohmann-json has more specialised functions for the standard containers, which the probe would take for a user's.
 template <class T>
-concept probed_type =
-    needs_json_probe<T> && !coterie::detail::spelling_of<T>().starts_with("std::");
+concept probed_type = needs_json_probe<T> && !coterie::detail::has_name_prefix<T>("std::");
 
 // NOLINTBEGIN(misc-include-cleaner): they come from a detail of <nlohmann/json.hpp>
 /// The objects through which nlohmann-json calls a free or friend function.

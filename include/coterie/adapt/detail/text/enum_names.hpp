@@ -11,32 +11,25 @@
 #include <type_traits>
 #include <utility>
 
-#include <coterie/core/detail/platform.hpp>
+#include <coterie/core/detail/type_name.hpp>  // IWYU pragma: export
 
 namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
-/// Returns "X" for a signature that ends in "[with T = X]".
+/// Returns "X" for a signature that ends in "[with Value = X]".
 constexpr std::string_view argument_in(std::string_view signature) {
     signature.remove_suffix(1);
     return signature.substr(signature.find("= ") + 2);
 }
 
-// The return types are `auto`, because g++ would append the definition of std::string_view to the signature.
-template <class T>
-constexpr auto spelling_of() {
-    return argument_in(__PRETTY_FUNCTION__);
-}
+// The return type is `auto`, because g++ would append the definition of std::string_view to the signature.
 template <auto Value>
 constexpr auto spelling_of() {
     return argument_in(__PRETTY_FUNCTION__);
 }
 
-template <class E>
-concept scoped_enum = std::is_enum_v<E> && !std::is_convertible_v<E, std::underlying_type_t<E>>;
-
 /// An enum in the library's namespace. A user's enums must not get the library's `<<` and formatters.
 template <class E>
-concept library_enum = scoped_enum<E> && spelling_of<E>().starts_with("coterie::");
+concept library_enum = scoped_enum<E> && is_library_type<E>();
 
 /// Returns the name of an enumerator from 0 to 63. For any other value the result is empty.
 template <class E>

@@ -19,6 +19,7 @@
 #include <coterie/adapt/detail/text/field_text.hpp>  // IWYU pragma: export
 #include <coterie/adapt/detail/text/named_fields.hpp>
 #include <coterie/adapt/detail/text/text_writer.hpp>  // IWYU pragma: export
+#include <coterie/core/detail/error_text.hpp>         // IWYU pragma: export
 #include <coterie/core/detail/printer.hpp>
 #include <coterie/core/text.hpp>
 
@@ -211,27 +212,6 @@ template <class Out, class T>
     requires requires(Out& out, const T& x) { printer<T>::write(out, x); }
 void put_value_text(Out& out, const T& x) {
     printer<T>::write(out, x);
-}
-
-// --- Errors
-
-/// Writes the error of a user's operation. The rest of the text is still useful if that error has no text.
-template <class Out, class E>
-void put_error(Out& out, const E& e) {
-    constexpr bool has_message = requires { e.message(); } || requires { e.what(); };
-    if constexpr (printable_part<E> && !(field_struct<E> && has_message)) {
-        out(e);
-    } else if constexpr (requires { e.message(); }) {
-        out(e.message());
-    } else if constexpr (requires { e.what(); }) {
-        out(e.what());
-    } else if constexpr (scoped_enum<E> && requires { make_error_code(e).message(); }) {
-        out(make_error_code(e).message());
-    } else if constexpr (scoped_enum<E>) {
-        put_enum(out, e);
-    } else {
-        out("error");
-    }
 }
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::detail
