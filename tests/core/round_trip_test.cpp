@@ -5,7 +5,6 @@
 
 #include <array>
 #include <compare>
-#include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <map>
@@ -31,7 +30,6 @@
 #include "support/awkward_types.hpp"
 #include "support/catch.hpp"
 #include "support/seed.hpp"
-#include "support/stderr_of.hpp"
 
 // The macro makes this file a translation unit of its own: see fields_test.cpp.
 #define CHECK_HEX(bytes, hex) CHECK(test::to_hex(bytes) == test::to_hex(test::from_hex(hex)))
@@ -204,23 +202,21 @@ TEST_CASE("small deques count for the memory that they take") {
     CHECK(try_encode(lists, {.max_memory = 1 << 20}).error().code == decode_errc::memory_exceeded);
 }
 
-TEST_CASE("the writer is told of a value that nests deeper than open reads, and keeps its bytes") {
+TEST_CASE("a value that nests deeper than open reads is sealed only with the reader's limits") {
     const auto deep = register_of(test::tree_of(1, 600));
     using stored = std::remove_const_t<decltype(deep)>;
     const decode_limits deeper{.max_depth = 2000};
 
-    std::vector<std::byte> bytes;
-    CHECK(test::stderr_of([&] { bytes = crdt::seal(deep); }).contains("try_seal"));
+    CHECK(crdt::try_seal(deep).error().code == decode_errc::limit_exceeded);
+    CHECK_THROWS_WITH(crdt::seal(deep), to_string(crdt::try_seal(deep).error()));
+
+    const auto bytes = crdt::try_seal(deep, deeper).value();
     CHECK(crdt::open<stored>(bytes).error().code == decode_errc::limit_exceeded);
     CHECK(crdt::open<stored>(bytes, deeper) == deep);
-
-    CHECK(crdt::try_seal(deep).error().code == decode_errc::limit_exceeded);
-    CHECK(crdt::try_seal(deep, deeper) == bytes);
 }
 
-TEST_CASE("seal says nothing of a deep value that opens") {
+TEST_CASE("seal takes a deep value that opens") {
     const auto deep = register_of(test::tree_of(1, 400));
-    std::vector<std::byte> bytes;
-    CHECK(test::stderr_of([&] { bytes = crdt::seal(deep); }).empty());
+    const auto bytes = crdt::seal(deep);
     CHECK(crdt::open<std::remove_const_t<decltype(deep)>>(bytes) == deep);
 }

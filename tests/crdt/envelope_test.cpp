@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSL-1.0
 #include <coterie/core/expected.hpp>
+#include <coterie/core/text.hpp>
 #include <coterie/crdt/envelope.hpp>
 
 #include <algorithm>
@@ -91,7 +92,7 @@ TEST_CASE("a CRDT of a user's own is sealed and opened, and refused as another t
     CHECK(bytes.at(5) == std::byte{128});
     CHECK(crdt::open<my_checklist>(bytes) == x);
 
-    const decode_error other_type{decode_errc::invalid_value, 5};
+    const decode_error other_type{decode_errc::invalid_value, 5, decode_mismatch::other_type};
     CHECK(crdt::open<checklist<crdt::user_wire_type<129>>>(bytes).error() == other_type);
     CHECK(crdt::open<words>(bytes).error() == other_type);
     CHECK(crdt::open<my_checklist>(crdt::seal(some_words())).error() == other_type);
@@ -126,13 +127,25 @@ TEST_CASE("what was cut or damaged is told before anything is decoded") {
     }
 }
 
+TEST_CASE("bytes that never had an envelope blame no checksum, and another type is named") {
+    for (const std::string& bare : {encode_to_string(some_words()), encode_to_string(words()),
+                                    std::string("{}"), std::string(4096, '\0')}) {
+        CHECK(to_string(crdt::open<words>(bare).error()) == "no envelope of crdt::seal at byte 0");
+    }
+    for (const auto& sealed :
+         {crdt::seal(some_words()), test::seal_without_signature(some_words())}) {
+        CHECK(to_string(crdt::open<crdt::ew_flag<>>(sealed).error()) ==
+              "another type was sealed at byte 5");
+    }
+}
+
 TEST_CASE("what is no envelope, of another version, or of another type is told, and where") {
     const auto bytes = crdt::seal(some_words());
     for (std::size_t at = 0; at < 4; ++at) {
         auto changed = bytes;
         changed[at] = std::byte{'X'};
         CHECK(crdt::open<words>(resealed(changed)).error() ==
-              decode_error{decode_errc::invalid_value, at});
+              decode_error{decode_errc::invalid_value, 0, decode_mismatch::no_envelope});
     }
     for (const std::byte version : {std::byte{0}, std::byte{2}, std::byte{4}, std::byte{255}}) {
         auto changed = bytes;
@@ -141,7 +154,7 @@ TEST_CASE("what is no envelope, of another version, or of another type is told, 
               decode_error{decode_errc::unsupported_version, 4});
     }
     CHECK(crdt::open<crdt::ew_flag<>>(bytes).error() ==
-          decode_error{decode_errc::invalid_value, 5});
+          decode_error{decode_errc::invalid_value, 5, decode_mismatch::other_type});
     auto longer = bytes;
     longer.insert(longer.end() - 4, std::byte{0});
     CHECK(crdt::open<words>(resealed(longer)).error() ==

@@ -96,7 +96,12 @@ To reopened_value(const From& x) {
 template <class To, class From>
 bool is_refused(From value) {
     const auto opened = reopened<To>(std::move(value));
-    return !opened.has_value() && opened.error().code == decode_errc::invalid_value;
+    return !opened.has_value() && opened.error().code == decode_errc::invalid_value &&
+           opened.error().mismatch == decode_mismatch::other_type;
+}
+
+decode_error other_type_at(std::size_t offset) {
+    return {decode_errc::invalid_value, offset, decode_mismatch::other_type};
 }
 
 /// Opens an empty max_register<unnamed> with the given bytes as its signature.
@@ -140,12 +145,11 @@ TEST_CASE("another type of value, timestamp or replica is refused at its place i
     lww_register<std::uint32_t, int, int> x;
     (void)x.assign(1, 1, 7);
     const auto bytes = crdt::seal(x);
-    CHECK(crdt::open<lww_register<std::int64_t, int, int>>(bytes).error() ==
-          decode_error{decode_errc::invalid_value, 6});
+    CHECK(crdt::open<lww_register<std::int64_t, int, int>>(bytes).error() == other_type_at(6));
     CHECK(crdt::open<lww_register<std::uint32_t, unsigned, int>>(bytes).error() ==
-          decode_error{decode_errc::invalid_value, 7});
+          other_type_at(7));
     CHECK(crdt::open<lww_register<std::uint32_t, int, unsigned>>(bytes).error() ==
-          decode_error{decode_errc::invalid_value, 8});
+          other_type_at(8));
 }
 
 TEST_CASE("types whose bytes would read as another value are refused") {
@@ -180,9 +184,9 @@ TEST_CASE("a codec of a user matches any type, unless it has a name") {
 
 TEST_CASE("a hostile signature is an error") {
     CHECK(opened_with_signature("0a 6e6f64").has_value());
-    CHECK(opened_with_signature("60").error() == decode_error{decode_errc::invalid_value, 5});
-    CHECK(opened_with_signature("0a 7f").error() == decode_error{decode_errc::invalid_value, 6});
+    CHECK(opened_with_signature("60").error() == other_type_at(5));
+    CHECK(opened_with_signature("0a 7f").error() == other_type_at(6));
     std::string deep = "0a";
     for (int i = 0; i < 100'000; ++i) deep += "71";
-    CHECK(opened_with_signature(deep).error() == decode_error{decode_errc::invalid_value, 100'006});
+    CHECK(opened_with_signature(deep).error() == other_type_at(100'006));
 }

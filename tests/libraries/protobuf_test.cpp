@@ -40,7 +40,6 @@
 #include <coterie/sim/world.hpp>
 
 #include "support/catch.hpp"
-#include "support/stderr_of.hpp"
 #include "values.pb.h"
 
 using namespace coterie;
@@ -241,7 +240,7 @@ TEST_CASE("A message with invalid UTF-8 is refused before it is stored") {
     name.assign(1, 1, text_message("\xFF"));
     CHECK(!try_encode(name).has_value());
     CHECK(!crdt::try_seal(name).has_value());
-    CHECK(test::stderr_of([&] { (void)crdt::seal(name); }).ends_with("does not decode\n"));
+    CHECK_THROWS_AS(crdt::seal(name), bad_expected_access<decode_error>);
 }
 
 TEST_CASE("Registers and maps of messages converge, also in a tie") {

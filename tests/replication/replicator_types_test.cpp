@@ -45,6 +45,12 @@ struct last_word {
     friend bool operator==(const last_word&, const last_word&) = default;
 };
 
+/// It is as small as a number, and its decoder refuses some values too.
+struct grade {
+    unsigned points = 0;
+    auto operator<=>(const grade&) const = default;
+};
+
 struct earlier_shop {
     crdt::pn_counter<> visits;
     COTERIE_CRDT_FIELDS(visits)
@@ -89,6 +95,27 @@ struct coterie::codec<last_word> {
         return r.result(std::move(x));
     }
 };
+
+template <>
+struct coterie::codec<grade> {
+    static void encode(writer& w, const grade& x) { w.varint(x.points); }
+    static std::expected<grade, decode_error> decode(reader& r) {
+        const grade x{r.value<unsigned>()};
+        if (x.points > 100) r.fail(decode_errc::invalid_value);
+        return r.result(x);
+    }
+};
+
+TEST_CASE("an update with a small value that its codec refuses is not stored") {
+    using grades = crdt::g_set<grade>;
+    test::replicator_cluster<grades> cluster(2);
+    cluster.update(0, [](grades& x, replica_id) { return x.add({100}); });
+    const auto refused = cluster.try_update(0, [](grades& x, replica_id) { return x.add({101}); });
+    REQUIRE_FALSE(refused.has_value());
+    CHECK(refused.error().cause == crdt::crdt_errc::unreadable_value);
+    cluster.restart_all();
+    CHECK(cluster.converged().size() == 1);
+}
 
 TEST_CASE("a CRDT of a user replicates, and an update that could not be read back is refused") {
     test::replicator_cluster<last_word> cluster(2);

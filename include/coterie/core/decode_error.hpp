@@ -48,15 +48,39 @@ enum class decode_errc : std::uint8_t {
     return "unknown decode error";
 }
 
+/// Why `crdt::open` has refused bytes as `invalid_value`, if they are no damaged value but something else.
+enum class decode_mismatch : std::uint8_t {
+    /// The code of the error says all that is known.
+    none,
+    /// The envelope is whole, and holds another type. To do: open it as the type that was sealed.
+    other_type,
+    /// The bytes do not begin as an envelope does. To do: read the bytes of `encode` by `decode`, or check the file's name.
+    no_envelope,
+};
+
+[[nodiscard]] constexpr const char* describe(decode_mismatch mismatch) noexcept {
+    switch (mismatch) {
+        case decode_mismatch::none: return "no mismatch";
+        case decode_mismatch::other_type: return "another type was sealed";
+        case decode_mismatch::no_envelope: return "no envelope of crdt::seal";
+    }
+    return "unknown mismatch";
+}
+
 /// The reason why bytes cannot be decoded, and the offset of the wrong value.
 struct decode_error {
     decode_errc code;
     std::size_t offset;
+    decode_mismatch mismatch = decode_mismatch::none;
 
     /// Appends "invalid value at byte 7" to a string.
     template <class Out>
     constexpr void append_to(Out& out) const {
-        detail::append_error_at(out, code, "byte", offset);
+        if (mismatch == decode_mismatch::none) {
+            detail::append_error_at(out, code, "byte", offset);
+        } else {
+            detail::append_error_at(out, mismatch, "byte", offset);
+        }
     }
 
     friend constexpr bool operator==(const decode_error&, const decode_error&) = default;

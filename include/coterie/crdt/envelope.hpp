@@ -18,11 +18,11 @@
 // The version is 4 if the signature describes a struct, a variant or a duration, or if the value needs padding.
 // Otherwise it is 3. Envelopes of the versions 1 and 2 open too. They have no signature, so only their type is checked.
 
+#include <algorithm>
 #include <array>
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
-#include <cstdio>
 #include <span>
 #include <string>
 #include <vector>
@@ -50,9 +50,9 @@ concept sealable = lattice<L> && encodable<L> && requires {
 
 /// Returns the bytes of a value, with its type and a checksum.
 ///
-/// A value that takes more memory than `open` allows for its bytes is padded. A value that nests more than 1,024 deep,
-/// which is a tree of about 500 levels, opens only with a larger `max_depth`. A line on stderr then says so, and
-/// `try_seal` returns it as an error.
+/// A value that takes more memory than `open` allows for its bytes is padded. If `open` would still refuse it, the call
+/// fails as `try_seal(value).value()` does, and so throws: a codec may refuse its own value, or a value may nest more than
+/// 1,024 deep, which is a tree of about 500 levels.
 ///
 /// Complexity: linear. The value is also decoded once, unless it holds only numbers, ids and strings. A set
 /// or map of structs of these is decoded only if it is large enough that it might need padding.
@@ -82,9 +82,9 @@ template <sealable L>
 /// The input may have any size. The value may take 256 MiB of memory, or 128 times the size of the input if that is
 /// more, and may nest 1,024 values deep, which takes about 400 kB of stack. Pass limits for bytes that you do not trust.
 ///
-/// Errors: truncated; damaged if the checksum is wrong; invalid_value for another magic number, another type, or
-/// another type of element, key, timestamp or replica; unsupported_version; those of the value's codec. The checksum
-/// is tested before anything is decoded. Complexity: linear.
+/// Errors: truncated; damaged if the checksum is wrong; invalid_value with the mismatch no_envelope, or with other_type,
+/// also for another type of element, key, timestamp or replica; unsupported_version; those of the value's codec. The
+/// checksum is tested before anything is decoded. Complexity: linear.
 template <sealable L>
 [[nodiscard]] expected<L, decode_error> open(std::span<const std::byte> bytes);
 
@@ -190,13 +190,33 @@ constexpr std::size_t memory_without_padding(std::size_t size) noexcept {
     return limits_for_input(size).max_memory / 2;
 }
 
-/// Reads the bytes of an envelope before its checksum.
+/// Tells an envelope from a damaged one, and both from bytes that never were one.
+[[nodiscard]] inline expected<void, decode_error> check_frame(
+    std::span<const std::byte> bytes) noexcept {
+    constexpr std::size_t shortest = envelope_magic.size() + 2 + checksum_size;
+    const auto head = bytes.first(std::min(bytes.size(), envelope_magic.size()));
+    const bool has_magic = std::equal(head.begin(), head.end(), envelope_magic.begin());
+    constexpr decode_error no_envelope{decode_errc::invalid_value, 0, decode_mismatch::no_envelope};
+    if (bytes.size() < shortest)
+        return unexpected(has_magic ? decode_error{decode_errc::truncated, bytes.size()}
+                                    : no_envelope);
+
+    // The sum is taken over the right magic number. If it fits beside a wrong one, damage has hit just that number.
+    const std::size_t end = bytes.size() - checksum_size;
+    const std::uint32_t sum = crc32c(bytes.first(end).subspan(head.size()), crc32c(envelope_magic));
+    const bool fits = reader(bytes.subspan(end)).fixed<std::uint32_t>() == sum;
+    if (has_magic && fits) return {};
+    return unexpected(has_magic || fits ? decode_error{decode_errc::damaged, end} : no_envelope);
+}
+
+/// Reads the bytes of an envelope before its checksum. Requires: they begin with the magic number.
 template <class L>
 [[nodiscard]] expected<L, decode_error> read_envelope(reader& r) {
-    for (const std::byte wanted : envelope_magic) {
-        if (r.fixed<std::uint8_t>() != std::to_integer<std::uint8_t>(wanted))
-            r.fail(decode_errc::invalid_value);
-    }
+    const auto other_type = [](std::size_t offset) {
+        return unexpected(
+            decode_error{decode_errc::invalid_value, offset, decode_mismatch::other_type});
+    };
+    (void)r.raw(envelope_magic.size());
     const std::uint8_t version = r.version(version_with_padding);
     if (version >= version_with_signature) {
         const std::size_t begin = r.offset();
@@ -206,6 +226,8 @@ template <class L>
             (void)r.bytes();
         }
         check_signature(r, signature_bytes<L>());
+        if (!r.ok() && r.error().code == decode_errc::invalid_value)
+            return other_type(r.error().offset);
         // The writer takes version 4 only for what needs it, so a value has one envelope.
         const bool needs_version_4 = is_padded || has_tag_of_version_4(r.read_since(begin));
         if (r.ok() && needs_version_4 != (version == version_with_padding))
@@ -213,7 +235,7 @@ template <class L>
     } else if (version == 0 || version > version_without_signature<L>) {
         r.fail(decode_errc::unsupported_version);
     } else if (r.fixed<std::uint8_t>() != static_cast<std::uint8_t>(L::type_on_wire)) {
-        r.fail(decode_errc::invalid_value);
+        return other_type(r.offset() - 1);
     }
     if constexpr (has_later_envelope<L>) {
         if (r.ok() && codec<L>::has_version(r) != (version > 1))
@@ -228,7 +250,7 @@ template <class L>
                                                          const L& value) {
     const std::span<const std::byte> sealed(bytes.data(), bytes.size() - checksum_size);
     reader r(sealed, coterie::detail::stored_limits());
-    if (!read_envelope<L>(r).has_value()) return unexpected(r.error());
+    if (const auto read = read_envelope<L>(r); !read.has_value()) return unexpected(read.error());
     const std::size_t memory = r.limits().max_memory - coterie::detail::wire_access::memory_left(r);
     if (memory > memory_without_padding(bytes.size()))
         bytes = seal_with_signature(value, memory / (memory_per_byte / 2) + 1 - bytes.size());
@@ -244,18 +266,7 @@ std::vector<std::byte> seal(const L& value) {
         const auto bound = detail::most_decoded_memory(value, bytes.size());
         if (bound.has_value() && *bound <= detail::memory_without_padding(bytes.size()))
             return bytes;
-        const auto read_back = detail::make_openable(bytes, value);
-        const bool is_too_deep_to_open =
-            !read_back.has_value() && read_back.error().code == decode_errc::limit_exceeded;
-        // The program may open with limits of its own, so this is no broken precondition.
-        if (is_too_deep_to_open) {
-            std::fputs(
-                "coterie: crdt::seal wrote a value that opens only with a larger "
-                "decode_limits::max_depth; call crdt::try_seal with the reader's limits\n",
-                stderr);
-        } else if (!read_back.has_value()) {
-            std::fputs("coterie: crdt::seal wrote a value that does not decode\n", stderr);
-        }
+        detail::make_openable(bytes, value).value();
     }
     return bytes;
 }
@@ -284,16 +295,9 @@ expected<L, decode_error> open(std::span<const std::byte> bytes) {
 
 template <sealable L>
 expected<L, decode_error> open(std::span<const std::byte> bytes, const decode_limits& limits) {
-    constexpr std::size_t header = detail::envelope_magic.size() + 2;
-    if (bytes.size() < header + detail::checksum_size) {
-        return unexpected(decode_error{decode_errc::truncated, bytes.size()});
-    }
-    const auto sealed = bytes.first(bytes.size() - detail::checksum_size);
-    reader checksum(bytes.subspan(sealed.size()));
-    if (checksum.fixed<std::uint32_t>() != crc32c(sealed)) {
-        return unexpected(decode_error{decode_errc::damaged, sealed.size()});
-    }
-    reader r(sealed, limits);
+    if (const auto framed = detail::check_frame(bytes); !framed.has_value())
+        return unexpected(framed.error());
+    reader r(bytes.first(bytes.size() - detail::checksum_size), limits);
     return detail::read_envelope<L>(r);
 }
 

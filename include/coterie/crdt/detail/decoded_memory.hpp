@@ -12,20 +12,14 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
-#include <string>
-#include <type_traits>
 #include <utility>
 #include <vector>
 
+#include <coterie/crdt/detail/flat_state.hpp>
 #include <coterie/crdt/detail/type_signature.hpp>
 #include <coterie/crdt/wire_type.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
-
-/// A number, an id or a string.
-template <class T>
-concept scalar_or_string =
-    (std::is_trivially_copyable_v<T> && sizeof(T) <= 16) || std::is_same_v<T, std::string>;
 
 /// The memory that a decoder may count for each row, and for each byte of the encoding.
 struct memory_rates {
