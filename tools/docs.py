@@ -98,7 +98,7 @@ def for_site(page: pathlib.Path) -> str:
 
     text, done, rest = page.read_text(), "", 0
     for block in FENCE.finditer(text):
-        done += LINK.sub(moved, text[rest:block.start()]) + block[0].replace("```cpp fragment", "```cpp")
+        done += LINK.sub(moved, text[rest:block.start()]) + re.sub(r"^```cpp .*", "```cpp", block[0])
         rest = block.end()
     return done + LINK.sub(moved, text[rest:])
 

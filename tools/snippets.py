@@ -4,6 +4,7 @@
 
 ```cpp            a program, with main(). It must compile without a warning and return 0. If the next
                   fenced block is ```text, that is what it must print.
+```cpp NAME.hpp   a header. The programs of its page get its text in place of `#include "NAME.hpp"`.
 ```cpp fragment   only for reading: listed, not compiled. At most --max-fragments of them.
 
 Users copy these blocks, so one that opens a host on sockets must set its `.cluster`.
@@ -24,6 +25,7 @@ from headers import ROOT
 from program_units import Program, grouped, unit_text
 
 FENCE = re.compile(r"^```([^\n]*)\n(.*?)^```\s*$", re.MULTILINE | re.DOTALL)
+HEADER_KIND = re.compile(r"cpp (\w+\.hpp)")
 # A main() of several lines, without its closing brace.
 MAIN = re.compile(r"^int main\([^)]*\) \{\n.*?^(?=\})", re.MULTILINE | re.DOTALL)
 OPENS_HOST = re.compile(r"\basio_host_options\b|(?:_host|host_thread)(?:<[\w:]+>)?::open\(")
@@ -53,6 +55,14 @@ def all_pages() -> list[pathlib.Path]:
     return [page for page in (ROOT / "README.md", *sorted((ROOT / "docs").glob("*.md"))) if page.exists()]
 
 
+def with_headers(code: str, page_text: str) -> str:
+    """A program, with the headers of its page in place of their #include lines."""
+    for block in FENCE.finditer(page_text):
+        if header := HEADER_KIND.fullmatch(block[1].strip()):
+            code = code.replace(f'#include "{header[1]}"\n', block[2].replace("#pragma once\n", ""))
+    return code
+
+
 def read_page(page):
     """The C++ snippets of a page, each with the output that follows it."""
     text = page.read_text()
@@ -62,8 +72,8 @@ def read_page(page):
         if kind == "text" and previous is not None:
             previous.expected = body
         previous = None
-        if kind.split()[:1] == ["cpp"]:
-            snippets.append(Snippet(page, text.count("\n", 0, match.start()) + 1, kind, body))
+        if kind.split()[:1] == ["cpp"] and not HEADER_KIND.fullmatch(kind):
+            snippets.append(Snippet(page, text.count("\n", 0, match.start()) + 1, kind, with_headers(body, text)))
             previous = snippets[-1] if kind == "cpp" else None
     return snippets
 

@@ -33,6 +33,13 @@ class Unit(unittest.TestCase):
         self.assertRegex(broken, r"(?s)does not compile.*page\.md:13:")
 
 
+class Header(unittest.TestCase):
+    def test_a_program_gets_the_header_of_its_page(self):
+        page = "```cpp shop.hpp\n#pragma once\nstruct shop {};\n```\n"
+        program = snippets.with_headers('#include "shop.hpp"\n#include "other.hpp"\n', page)
+        self.assertEqual(program, 'struct shop {};\n#include "other.hpp"\n')
+
+
 class ClusterName(unittest.TestCase):
     def test_each_way_to_open_a_host_needs_the_name(self):
         for opening in ("adapt::asio_host_options options{", "adapt::host_thread::open({", "encrypted_host::open(io, {",
