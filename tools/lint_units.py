@@ -19,6 +19,7 @@ STAYS_ALONE = re.compile(r"""
     | ^\#if.*\n(?:(?!\#endif).*\n)*?\#include    # The include would lose its condition.
     | ^\#include\ ".*\.cpp"                      # That file may be in the unit already.
     | ^extern\ "C"                               # A namespace does not change the name of a C function.
+    | ^namespace\ nlohmann\b                     # Its serializers would reach the other files.
 """, re.MULTILINE | re.VERBOSE)
 ADDS_TO_A_NAMESPACE = re.compile(r"^(namespace (coterie|std)\b|(template.* )?struct (coterie|std)::)", re.MULTILINE)
 

@@ -47,7 +47,7 @@ void measure_both(const std::string& name, auto make, auto use) {
                 use);
 }
 
-[[gnu::noinline]] expected<int, std::errc> succeed() {
+[[gnu::noinline]] expected<int, std::errc> first_attempt_succeeds() {
     int value = 0;
     benchmark::DoNotOptimize(value);
     return value;
@@ -74,8 +74,11 @@ void measure_both(const std::string& name, auto make, auto use) {
         return std::apply([](const auto&... env) { return id::generate_uuid_v4(env...); }, given);
     });
     measure_both("retry", arguments, [](const auto& given) {
-        return std::apply([](const auto&... env) { return adapt::with_retry(env..., {}, succeed); },
-                          given);
+        return std::apply(
+            [](const auto&... env) {
+                return adapt::with_retry(env..., {}, first_attempt_succeeds);
+            },
+            given);
     });
     return true;
 }();
