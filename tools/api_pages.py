@@ -116,7 +116,9 @@ class Api:
         if kind == "typedef":
             target = element.find("type/ref[@kindref='compound']")
             has_members = (type_.endswith(">") and "basic_" in code(target)) or name in PROTOCOL_TYPES
-            if target is not None and DETAIL_NAME.match(type_) and has_members:
+            # A member that names its own class would be expanded without end.
+            is_own_class = target is not None and element.attrib["id"].startswith(f"{target.attrib['refid']}_1")
+            if target is not None and DETAIL_NAME.match(type_) and has_members and not is_own_class:
                 members = self.members_of(self.compounds[target.attrib["refid"]], name)
                 return self.entry_of(element, "cpp:class", name, name, members)
             return self.entry_of(element, "cpp:type", name, f"{name} = {type_}{arguments}")
