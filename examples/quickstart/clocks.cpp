@@ -3,14 +3,13 @@
 // docs/causality.md has the rest.
 #include <cstdlib>
 #include <iostream>
-#include <string>
 
-#include <coterie/adapt/print.hpp>  // IWYU pragma: keep
 #include <coterie/causality/error.hpp>
+#include <coterie/causality/generate_replica_id.hpp>
 #include <coterie/causality/vector_clock.hpp>
 
 using namespace coterie;
-using version = causality::vector_clock<std::string>;
+using version = causality::vector_clock<>;
 
 // Vector clocks have a partial order, so all three comparisons can be false.
 const char* relation(const version& left, const version& right) {
@@ -26,12 +25,8 @@ const char* relation(const version& left, const version& right) {
     return "is concurrent with";
 }
 
-void compare(const version& left, const version& right) {
-    std::cout << left << ' ' << relation(left, right) << ' ' << right << '\n';
-}
-
 // Counts a change by one replica. This fails only if its counter is exhausted.
-void record_change(version& clock, const std::string& replica) {
+void record_change(version& clock, const causality::replica_id& replica) {
     const auto event = clock.increment(replica);
     if (!event) {
         std::cerr << "cannot count the change: " << describe(event.error()) << '\n';
@@ -40,21 +35,22 @@ void record_change(version& clock, const std::string& replica) {
 }
 
 int main() {
-    // A replica needs a new name each time it starts without its latest clock.
-    version ann;
-    version bob;
+    // Each start of a replica takes a new id.
+    const causality::replica_id ann = causality::generate_replica_id().value();
+    const causality::replica_id bob = causality::generate_replica_id().value();
+    version anns;
+    version bobs;
 
     // Both make a change, and neither has seen that of the other.
-    record_change(ann, "ann");
-    record_change(bob, "bob");
-    compare(ann, bob);
+    record_change(anns, ann);
+    record_change(bobs, bob);
+    std::cout << "Ann's version " << relation(anns, bobs) << " Bob's\n";
 
     // Bob receives Ann's change, and resolves the conflict.
-    bob.merge(ann);
-    record_change(bob, "bob");
-    compare(ann, bob);
+    bobs.merge(anns);
+    record_change(bobs, bob);
+    std::cout << "Ann's version " << relation(anns, bobs) << " Bob's\n";
 
-    for (const auto& [replica, events] : bob) {
-        std::cout << replica << ": " << events << '\n';
-    }
+    std::cout << "changes by Ann: " << bobs.at(ann) << '\n';
+    std::cout << "changes by Bob: " << bobs.at(bob) << '\n';
 }

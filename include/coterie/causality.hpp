@@ -9,6 +9,7 @@
 #include <coterie/causality/dot.hpp>
 #include <coterie/causality/dotted_version_vector_set.hpp>
 #include <coterie/causality/error.hpp>
+#include <coterie/causality/generate_replica_id.hpp>
 #include <coterie/causality/hybrid_logical_clock.hpp>
 #include <coterie/causality/hybrid_timestamp.hpp>
 #include <coterie/causality/lamport_clock.hpp>

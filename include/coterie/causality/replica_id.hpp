@@ -3,10 +3,8 @@
 
 // The name of a replica. A replica that lost its state must not go on under its old name. It would count its events
 // from 1 again, and others would take the new events for old ones: a set would lose elements, and a counter would lose
-// increments. So the name has two parts: the id of the machine, and an incarnation. Use a new incarnation each time
-// the machine starts without its state.
-//
-//   causality::replica_id me{.id = 3, .incarnation = boot_number};
+// increments. So the name has two parts: the id of the machine, and an incarnation. generate_replica_id.hpp makes
+// one that is new.
 //
 // Any other type that is regular, ordered and hashable also works: a std::string, or a uuid.
 // Source: basho/riak_kv#679, where one reused actor id deleted unrelated data.
