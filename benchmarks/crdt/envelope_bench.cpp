@@ -53,7 +53,7 @@ void compare_envelopes(benchmark::State& state, std::size_t size) {
     for (std::size_t i = 0; i < size; ++i) {
         const order_line line{bench::element<std::string>(i), i, i % 2 == 0};
         set.add(writer, line).value();
-        map.assign(writer, i, i, line);
+        map.assign_at(writer, i, i, line);
         tagged.add(writer, {line.item, {"new", "gift"}}).value();
     }
     const serializer sealed{"coterie", true};

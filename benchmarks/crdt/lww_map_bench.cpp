@@ -41,7 +41,7 @@ std::uint64_t time_of(std::uint64_t key, std::uint64_t writer) {
 
 map map_of(const std::vector<std::uint64_t>& keys, std::uint64_t writer) {
     map m;
-    for (const auto key : keys) (void)m.assign(writer, time_of(key, writer), key, key);
+    for (const auto key : keys) (void)m.assign_at(writer, time_of(key, writer), key, key);
     return m;
 }
 
@@ -61,8 +61,8 @@ public:
     };
     using delta = std::pair<Key, cell>;
 
-    delta assign(std::uint64_t writer, std::uint64_t timestamp, const Key& key,
-                 std::uint64_t value) {
+    delta assign_at(std::uint64_t writer, std::uint64_t timestamp, const Key& key,
+                    std::uint64_t value) {
         delta d(key, {timestamp, writer, value});
         merge(d);
         return d;
@@ -96,7 +96,7 @@ struct map_pool {
         std::vector<Map> maps(count);
         for (std::size_t i = 0; i < count * size; ++i) {
             const std::uint64_t timestamp = time_of(bench::element<std::uint64_t>(i), writer);
-            (void)maps[i / size].assign(writer, timestamp, bench::element<Key>(i + shift), i);
+            (void)maps[i / size].assign_at(writer, timestamp, bench::element<Key>(i + shift), i);
         }
         return maps;
     }
@@ -118,17 +118,17 @@ struct map_pool {
                 bench::element<Key>(i / each * size + bench::element<std::uint64_t>(i) % size));
         auto into = mine;
         return bench::time_each(keys.size(), [&](std::size_t i) {
-            bench::keep(into[i / each].assign(1, million + i, keys[i], i));
+            bench::keep(into[i / each].assign_at(1, million + i, keys[i], i));
         });
     }
 
     /// Each delta overwrites a key.
     [[nodiscard]] double merge_deltas() const {
         const std::size_t each = std::min<std::size_t>(size, 10'000);
-        std::vector<decltype(Map().assign(0, 0, Key(), 0))> sent;
+        std::vector<decltype(Map().assign_at(0, 0, Key(), 0))> sent;
         for (std::size_t i = 0; i < count * each; ++i) {
             const std::size_t key = i / each * size + bench::element<std::uint64_t>(i) % size;
-            sent.push_back(Map().assign(2, million + i, bench::element<Key>(key), i));
+            sent.push_back(Map().assign_at(2, million + i, bench::element<Key>(key), i));
         }
         auto into = mine;
         const double cost = bench::time_each(count, [&](std::size_t m) {

@@ -2,6 +2,8 @@
 
 // Updates and merges of CRDTs. An update returns its delta on both sides, and each merge changes its target.
 
+#include <algorithm>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -11,8 +13,8 @@
 
 #include <benchmark/benchmark.h>
 
-#include <coterie/causality/hybrid_timestamp.hpp>
 #include <coterie/causality/replica_id.hpp>
+#include <coterie/core/clock.hpp>
 #include <coterie/crdt/g_counter.hpp>
 #include <coterie/crdt/lww_register.hpp>
 #include <coterie/crdt/or_set.hpp>
@@ -34,7 +36,6 @@ using bench::overview::increments;
 using bench::overview::merges;
 using bench::overview::on_copies;
 using bench::overview::row;
-using coterie::causality::hybrid_timestamp;
 using coterie::causality::replica_id;
 
 constexpr replica_id common_writer{.id = 1, .incarnation = 1};
@@ -125,12 +126,15 @@ void add_set_rows() {
 }
 
 struct plain_register {
-    hybrid_timestamp time;
+    std::uint64_t time = 0;
     replica_id writer;
     std::string value;
 
-    plain_register assign(const replica_id& replica, hybrid_timestamp now, std::string text) {
-        plain_register delta{.time = now, .writer = replica, .value = std::move(text)};
+    plain_register assign(const replica_id& replica, coterie::wall_time now, std::string text) {
+        const auto ms = std::chrono::floor<std::chrono::milliseconds>(now.time_since_epoch());
+        const std::uint64_t later =
+            std::max(static_cast<std::uint64_t>(ms.count()) << 16, time + 1);
+        plain_register delta{.time = later, .writer = replica, .value = std::move(text)};
         merge(delta);
         return delta;
     }
@@ -142,17 +146,19 @@ struct plain_register {
 template <class Register>
 auto assignments() {
     return each_call([target = Register(), text = bench::element<std::string>(1),
-                      time = std::uint64_t{0}](std::size_t) mutable {
-        return target.assign(local_writer, hybrid_timestamp::from_word(++time), text);
+                      now = coterie::wall_time()](std::size_t) mutable {
+        return target.assign(local_writer, now += std::chrono::microseconds(1), text);
     });
 }
 
 template <class Register>
 auto register_merges() {
     Register earlier;
-    earlier.assign(local_writer, hybrid_timestamp::from_word(1), bench::element<std::string>(1));
+    earlier.assign(local_writer, coterie::wall_time(std::chrono::seconds(1)),
+                   bench::element<std::string>(1));
     Register later;
-    later.assign(remote_writer, hybrid_timestamp::from_word(2), bench::element<std::string>(2));
+    later.assign(remote_writer, coterie::wall_time(std::chrono::seconds(2)),
+                 bench::element<std::string>(2));
     return on_copies(std::vector(bench::overview::inputs, earlier),
                      [later](Register& mine, std::size_t) { mine.merge(later); });
 }

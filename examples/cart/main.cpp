@@ -36,7 +36,7 @@ int run(int argc, char** argv) {
         app, {.summary = "Replays concurrent edits to a replicated shopping cart, and shows which "
                          "updates are lost.",
               .details = "It compares three designs: an LWW-Register (last writer wins), siblings "
-                         "under vector clocks, and a CRDT (an OR-Map of PN-Counters).\n"
+                         "under vector clocks, and a CRDT (an OR-Map of OR-Counters).\n"
                          "A script may have up to 32 MiB.",
               .example = "cart --example | cart"});
     std::string path = "-";

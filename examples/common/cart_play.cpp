@@ -12,8 +12,8 @@
 
 #include <coterie/causality/vector_clock.hpp>
 #include <coterie/crdt/lww_register.hpp>
+#include <coterie/crdt/or_counter.hpp>
 #include <coterie/crdt/or_map.hpp>
-#include <coterie/crdt/pn_counter.hpp>
 
 #include "common/cart.hpp"
 #include "common/cart_versions.hpp"
@@ -37,9 +37,7 @@ cart_version edited(cart_versions& carts, cart_version cart, const cart_step& st
 struct whole_cart {
     coterie::crdt::lww_register<cart_version, std::uint64_t, std::size_t> value;
 
-    [[nodiscard]] cart_version read() const {
-        return value.value() != nullptr ? *value.value() : cart_versions::empty;
-    }
+    [[nodiscard]] cart_version read() const { return value.value_or(cart_versions::empty); }
 };
 
 /// Versions that do not know of each other.
@@ -76,7 +74,7 @@ struct sibling_carts {
 };
 
 using counted_cart =
-    coterie::crdt::or_map<std::size_t, coterie::crdt::pn_counter<std::size_t>, std::size_t>;
+    coterie::crdt::or_map<std::size_t, coterie::crdt::or_counter<std::size_t>, std::size_t>;
 
 /// Makes an edit. Returns: the delta.
 counted_cart count_edit(counted_cart& cart, const cart_step& step, std::size_t item) {
@@ -100,8 +98,8 @@ public:
 
     void edit(const cart_step& step, std::size_t item) {
         replica& r = replicas_[step.replica];
-        (void)r.whole.value.assign(step.replica, ++now_,
-                                   edited(carts_, r.whole.read(), step, item));
+        (void)r.whole.value.assign_at(step.replica, ++now_,
+                                      edited(carts_, r.whole.read(), step, item));
         r.siblings.assign(step.replica, edited(carts_, r.siblings.merged(carts_), step, item));
         const std::int64_t change = step.what == cart_step::kind::take ? -step.count : step.count;
         edits_[step.replica].push_back({item, change, count_edit(r.counted, step, item)});

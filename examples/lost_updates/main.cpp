@@ -41,7 +41,7 @@ using replication::write_options;
 using one_value = replication::last_writer_wins<std::string>;
 using all_values = replication::siblings<std::string>;
 
-std::string text_of(const one_value& v) { return v.value() != nullptr ? *v.value() : "nothing"; }
+std::string text_of(const one_value& v) { return v.value_or("nothing"); }
 std::string text_of(const all_values& v) {
     std::vector<std::string> all = v.values();
     std::sort(all.begin(), all.end());

@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: BSL-1.0
 // Two replicas change a shopping cart at the same time, and converge. The cart is a
-// CRDT: an OR-Map of PN-Counters. docs/crdt.md has the rest.
+// CRDT: an OR-Map of OR-Counters. docs/crdt.md has the rest.
 #include <cstdlib>
 #include <iostream>
 #include <string>
 
 #include <coterie/adapt/print.hpp>  // IWYU pragma: keep
-#include <coterie/causality/replica_id.hpp>
+#include <coterie/causality/generate_replica_id.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/error.hpp>
+#include <coterie/crdt/or_counter.hpp>
 #include <coterie/crdt/or_map.hpp>
-#include <coterie/crdt/pn_counter.hpp>
 
 using namespace coterie;
-using shopping_cart = crdt::or_map<std::string, crdt::pn_counter<>>;
+using shopping_cart = crdt::or_map<std::string, crdt::or_counter<>>;
 
 void add(shopping_cart& cart, const causality::replica_id& replica,
          const std::string& item, int amount) {
@@ -37,9 +37,9 @@ void send(const shopping_cart& sender, shopping_cart& receiver) {
 }
 
 int main() {
-    // A replica needs a new incarnation each time it starts without its latest state.
-    const causality::replica_id ann{.id = 1, .incarnation = 1};
-    const causality::replica_id bob{.id = 2, .incarnation = 1};
+    // Each start of a replica takes a new id.
+    const causality::replica_id ann = causality::generate_replica_id().value();
+    const causality::replica_id bob = causality::generate_replica_id().value();
     shopping_cart anns_cart;
     shopping_cart bobs_cart;
 

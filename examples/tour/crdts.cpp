@@ -60,7 +60,7 @@ report crdts(const run_options& /*options*/) {
     table += cart_row("intended", carts.meant);
     table += cart_row("LWW-Register: last writer wins", carts.last_writer_wins);
     table += cart_row("vector clocks: larger amount wins", carts.siblings);
-    table += cart_row("OR-Map of PN-Counters", carts.counters);
+    table += cart_row("OR-Map of OR-Counters", carts.counters);
 
     return {
         .setup =

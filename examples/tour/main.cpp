@@ -46,7 +46,7 @@ constexpr chapter chapters[] = {
      .run = tour::monotonic_ids,
      .header = "include/coterie/id/snowflake_generator.hpp",
      .page = "docs/snowflake.md"},
-    {.title = "CRDTs: an OR-Map of PN-Counters",
+    {.title = "CRDTs: an OR-Map of OR-Counters",
      .problem = "Replicas that accept edits during a network partition must merge them later "
                 "without losing any.",
      .run = tour::crdts,

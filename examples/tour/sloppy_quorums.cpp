@@ -54,7 +54,7 @@ public:
             keep_response());
         world_.run_for(std::chrono::milliseconds(10));
         if (!response_ || !response_->has_value()) return "failed";
-        return response_->value().value() != nullptr ? "found" : "missing";
+        return response_->value().has_value() ? "found" : "missing";
     }
 
     void partition() {

@@ -20,8 +20,10 @@
 #include <coterie/crdt/lww_map.hpp>
 #include <coterie/crdt/lww_register.hpp>
 #include <coterie/crdt/mv_register.hpp>
+#include <coterie/crdt/or_counter.hpp>
 #include <coterie/crdt/or_map.hpp>
 #include <coterie/crdt/or_set.hpp>
 #include <coterie/crdt/pn_counter.hpp>
 #include <coterie/crdt/rw_set.hpp>
+#include <coterie/crdt/update.hpp>
 #include <coterie/crdt/wire_type.hpp>

@@ -88,7 +88,7 @@ TEST_CASE("a replicated map on sockets passes the results of a write and a read 
             // New replicas refuse reads until all have met.
             if (!sky)
                 return (void)c.nodes[2]->after(std::chrono::milliseconds(100), [&] { read(); });
-            found = *sky->value();
+            found = *sky->get_if();
             c.io.stop();
         });
     };

@@ -138,8 +138,8 @@ TEST_CASE("writes of many clients share a sync on the thread of a store",
     a.answers.clear();
     a.read("key 7");
     REQUIRE(a.wait_for(1));
-    REQUIRE(a.answers[0].value.value() != nullptr);
-    CHECK(*a.answers[0].value.value() == "157");
+    REQUIRE(a.answers[0].value.has_value());
+    CHECK(*a.answers[0].value.get_if() == "157");
 }
 
 TEST_CASE("the thread of a store tells of a full disk, and goes on when there is room",

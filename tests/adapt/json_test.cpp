@@ -149,10 +149,11 @@ TEST_CASE("a CRDT gives its value to JSON, and cannot be read from it") {
     CHECK(json(switchboard()).dump() == R"({"calls":0,"is_open":true})");
     CHECK(json(crdt::dw_flag<>()).dump() == "true");
     CHECK(json(crdt::lww_register<std::string>()).dump() == "null");
-    CHECK(json(crdt::lww_register<std::string>().assign(ann, {}, "a")).dump() == R"("a")");
+    CHECK(json(crdt::lww_register<std::string>().assign_at(ann, {}, "a")).dump() == R"("a")");
     CHECK(json(crdt::mv_register<int>().assign(ann, 4).value()).dump() == "[4]");
-    CHECK(json(crdt::lww_map<std::pair<int, int>, bool>().assign(ann, {}, {1, 2}, true)).dump() ==
-          "[[[1,2],true]]");
+    CHECK(
+        json(crdt::lww_map<std::pair<int, int>, bool>().assign_at(ann, {}, {1, 2}, true)).dump() ==
+        "[[[1,2],true]]");
 }
 
 TEST_CASE("JSON compares with the value of a CRDT") {

@@ -179,7 +179,7 @@ TEST_CASE("counters, flags and registers print the same text in all four ways") 
     prints(crdt::ew_flag<>(), "false");
     prints(crdt::dw_flag<>(), "true");
     prints(crdt::lww_register<std::string>(), "none");
-    prints(crdt::lww_register<std::string>().assign(ann, {}, "none"), R"("none")");
+    prints(crdt::lww_register<std::string>().assign_at(ann, {}, "none"), R"("none")");
     prints(crdt::max_register<double>().assign(0.1), "0.1");
     prints(crdt::min_register<std::uint8_t>().assign(65), "65");
 }
@@ -190,7 +190,7 @@ TEST_CASE("sets and maps print the same text in all four ways") {
     prints(g, "[('a', [1, 2])]");
     prints(crdt::two_phase_set<int>().add(1), "[1]");
     prints(crdt::rw_set<int>().add(ann, 1).value(), "[1]");
-    prints(crdt::lww_map<int, bool>().assign(ann, {}, 1, true), "{1: true}");
+    prints(crdt::lww_map<int, bool>().assign_at(ann, {}, 1, true), "{1: true}");
 
     crdt::or_map<std::string, crdt::or_set<int>> map;
     prints(map, "{}");

@@ -140,7 +140,7 @@ TEST_CASE("an SQLite store finds a struct under the bytes that 0.2.0 wrote", "[s
     REQUIRE(s.commit().has_value());
     std::vector<std::string> all;
     const auto collect = [&all](std::uint64_t, const shard_key&, const value& v) {
-        all.push_back(*v.value());
+        all.push_back(*v.get_if());
         return true;
     };
     REQUIRE(s.scan(0, 9, nullptr, collect).has_value());

@@ -140,9 +140,7 @@ private:
     static std::uint64_t token_of(const std::string& key) {
         return static_cast<unsigned char>(key.front());
     }
-    static std::string text_in(const value& found) {
-        return found.value() ? *found.value() : "no value";
-    }
+    static std::string text_in(const value& found) { return found.value_or("no value"); }
 
     store store_;
 };

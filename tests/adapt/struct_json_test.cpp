@@ -178,9 +178,10 @@ TEST_CASE("a struct is an object with the names of its fields") {
     CHECK(ordered_json(x).get<store::line>() == x);
 
     CHECK(json(crdt::or_set<store::line>().add(ann, x).value()).dump() == "[" + tea + "]");
-    CHECK(json(crdt::lww_map<int, store::line>().assign(ann, {}, 1, x)).dump() ==
+    CHECK(json(crdt::lww_map<int, store::line>().assign_at(ann, {}, 1, x)).dump() ==
           R"({"1":)" + tea + "}");
-    CHECK(json(crdt::lww_register<std::optional<store::line>>().assign(ann, {}, x)).dump() == tea);
+    CHECK(json(crdt::lww_register<std::optional<store::line>>().assign_at(ann, {}, x)).dump() ==
+          tea);
     CHECK(json(store::box<crdt::or_set<int>>()).dump() == boxed("[]"));
 }
 
@@ -260,7 +261,7 @@ TEST_CASE("a type's own conversion takes precedence over its fields") {
     const auto check = []<class T>(const T& x, const std::string& text) {
         round_trip(x, text);
         field_round_trip(x, text);
-        CHECK(json(crdt::lww_register<T>().assign(ann, {}, x)).dump() == text);
+        CHECK(json(crdt::lww_register<T>().assign_at(ann, {}, x)).dump() == text);
         const store::box<T> outer{x};
         CHECK(ordered_json(outer).dump() == boxed(text));
         CHECK((ordered_json(outer).get<store::box<T>>() == outer));

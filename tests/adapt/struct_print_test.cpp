@@ -248,7 +248,7 @@ void field_prints(const T& x, const std::string& expected) {
 
 template <class T>
 auto in_register(const T& x) {
-    return crdt::lww_register<T>().assign(ann, {}, x);
+    return crdt::lww_register<T>().assign_at(ann, {}, x);
 }
 
 template <class T>
@@ -289,7 +289,8 @@ TEST_CASE("a struct prints in a CRDT, a container, an optional and a result") {
     prints(in_register(std::optional(x)), tea);
     prints(std::optional<shop::line>(), "none");
     prints(shop::basket{in_register(x)}, std::string("{last: ") + tea + "}");
-    prints(crdt::lww_map<int, shop::line>().assign(ann, {}, 1, x), std::string("{1: ") + tea + "}");
+    prints(crdt::lww_map<int, shop::line>().assign_at(ann, {}, 1, x),
+           std::string("{1: ") + tea + "}");
     prints(crdt::or_map<int, crdt::or_set<shop::line>>(), "{}");
     prints(coterie::expected<shop::line, coterie::parse_errc>(), tea);
     prints(coterie::expected<shop::line, std::string>(coterie::unexpected("no")), "error: no");

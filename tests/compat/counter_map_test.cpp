@@ -119,7 +119,8 @@ TEST_CASE("replicas that go on from different old states lose no count and repea
             const std::int64_t n = static_cast<std::int64_t>(uniform_below(random, 9)) - 3;
             const std::int64_t before = count_of(states[r], key);
             if (has_removes && step % 5 == 4) {
-                sent.push_back(states[r].remove(sample_replica(r + 1), key));
+                sent.push_back(
+                    states[r].remove_unless_concurrently_updated(sample_replica(r + 1), key));
                 REQUIRE_FALSE(states[r].contains(key));
             } else {
                 sent.push_back(add(states[r], r + 1, key, n));
@@ -160,9 +161,9 @@ TEST_CASE(
     CHECK(encode(updater) ==
           test::from_hex(
               "800002 02 0102 0106 00  01 09 02  0201 00 01 02 0102 0301  0206 0a 01 01 02 01"));
-    updater.merge(remover.remove(1, 9));
+    updater.merge(remover.remove_unless_concurrently_updated(1, 9));
     CHECK(value_text::of(updater) == "{9:11[0 11 0] }");
-    (void)updater.remove(2, 9);
+    (void)updater.remove_unless_concurrently_updated(2, 9);
     REQUIRE(add(updater, 2, 1).has_value());
     updater.merge(tiny(second_replica));
     CHECK(value_text::of(updater) == "{9:1[0 1 0] }");

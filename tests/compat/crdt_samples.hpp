@@ -25,6 +25,7 @@
 #include <coterie/crdt/wire_type.hpp>
 #include <coterie/id/uuid.hpp>
 
+#include "compat/crdt_calls.hpp"
 #include "compat/field_samples.hpp"
 #include "compat/library_values.hpp"
 #include "compat/sample.hpp"
@@ -73,7 +74,7 @@ sample in_envelope(const std::string& name, const std::string& begins_with, cons
 template <class T>
 sample in_register(const std::string& name, const std::string& signature, const T& value) {
     crdt::lww_register<T> holder;
-    (void)holder.assign(stamp(1).writer, stamp(1).time, value);
+    (void)stored::assign_at(holder, stamp(1).writer, stamp(1).time, value);
     return in_envelope(name, "03 08" + signature + "6d 6c", holder);
 }
 

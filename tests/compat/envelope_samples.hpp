@@ -18,6 +18,7 @@
 #include <coterie/crdt/fields.hpp>
 #include <coterie/crdt/lww_register.hpp>
 
+#include "compat/crdt_calls.hpp"
 #include "compat/crdt_samples.hpp"
 #include "compat/default_samples.hpp"
 #include "compat/library_values.hpp"
@@ -47,7 +48,7 @@ struct poll_counts {
 template <class T>
 crdt::lww_register<T> register_of(const T& value) {
     crdt::lww_register<T> holder;
-    (void)holder.assign(stamp(1).writer, stamp(1).time, value);
+    (void)stored::assign_at(holder, stamp(1).writer, stamp(1).time, value);
     return holder;
 }
 

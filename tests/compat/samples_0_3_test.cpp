@@ -53,7 +53,7 @@ TEST_CASE("the padded envelope of each release opens, with more memory than the 
         CHECK(refused.error().code == decode_errc::memory_exceeded);
         const auto opened = crdt::open<holder>(sealed);
         REQUIRE(opened.has_value());
-        const sparse_slots* const slots = opened->value();
+        const sparse_slots* const slots = opened->get_if();
         REQUIRE(slots != nullptr);
         CHECK(slots->size() == padded_slots);
         CHECK(std::ranges::none_of(*slots, [](const auto& slot) { return slot.has_value(); }));

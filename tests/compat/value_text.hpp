@@ -47,6 +47,8 @@
 #include <coterie/retry/idempotency_wire.hpp>  // IWYU pragma: keep
 #include <coterie/retry/sequence_window.hpp>
 
+#include "compat/crdt_calls.hpp"
+
 namespace coterie::test::stored {
 
 /// The samples use the replicas 1 to 3, and the keys that `sample_key` makes of 0 to 3.
@@ -154,18 +156,16 @@ struct value_text {
         return of(sorted);
     }
     static std::string of(const crdt::rw_set<std::string>& x) { return of(x.elements()); }
-    static std::string of(const crdt::lww_register<std::string>& x) {
-        return fields(x.value(), x.timestamp(), x.writer());
-    }
+    static std::string of(const crdt::lww_register<std::string>& x) { return of_lww(x); }
     static std::string of(const crdt::mv_register<std::string>& x) { return of(x.values()); }
-    static std::string of(const crdt::max_register<std::int64_t>& x) { return of(x.value()); }
-    static std::string of(const crdt::min_register<std::int64_t>& x) { return of(x.value()); }
+    static std::string of(const crdt::max_register<std::int64_t>& x) { return of(get_if(x)); }
+    static std::string of(const crdt::min_register<std::int64_t>& x) { return of(get_if(x)); }
     static std::string of(const crdt::ew_flag<>& x) { return of(x.is_enabled()); }
     static std::string of(const crdt::dw_flag<>& x) { return of(x.is_enabled()); }
     static std::string of(const crdt::lww_map<std::string, std::string>& x) {
         std::string text = of(x.rows()) + " rows";
         for (std::uint64_t k = 0; k < sample_keys; ++k)
-            text += ' ' + of(x.find(sample_key<std::string>(k)));
+            text += ' ' + of(get_if(x, sample_key<std::string>(k)));
         return text;
     }
     template <class K, class V, class R>
@@ -226,6 +226,13 @@ struct value_text {
     }
 
 private:
+    static std::string of_lww(const auto& x) {
+        if constexpr (requires { x.assigned_at(); }) {
+            return fields(x.get_if(), x.assigned_at(), x.assigned_by());
+        } else {
+            return fields(x.value(), x.timestamp(), x.writer());
+        }
+    }
     template <class First, class... Rest>
     static std::string fields(const First& first, const Rest&... rest) {
         return (('(' + of(first)) + ... + (' ' + of(rest))) + ')';

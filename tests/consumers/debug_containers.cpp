@@ -50,7 +50,7 @@ site visited_at(int replica) {
         visited.views.update(replica, page, add_view).value();
     }
     visited.online.remove(replica, "7");
-    visited.views.remove(replica, 7);
+    visited.views.remove_unless_concurrently_updated(replica, 7);
     return visited;
 }
 

@@ -104,7 +104,7 @@ parcel any_parcel(std::uint64_t seed) {
 
 template <class T>
 crdt::lww_register<T, int, int> register_of(T x) {
-    return crdt::lww_register<T, int, int>().assign(1, 1, std::move(x));
+    return crdt::lww_register<T, int, int>().assign_at(1, 1, std::move(x));
 }
 
 /// Returns the text that `f()` returns in a new process of a zone.
@@ -191,7 +191,7 @@ TEST_CASE("seal pads a value that takes more memory than its bytes justify") {
             decode_errc::memory_exceeded);
     const auto opened = crdt::open<stored>(crdt::seal(value));
     REQUIRE(opened.has_value());
-    CHECK(opened->value()->size() == 2800);
+    CHECK(opened->get_if()->size() == 2800);
 }
 
 TEST_CASE("small deques count for the memory that they take") {

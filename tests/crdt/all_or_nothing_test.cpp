@@ -25,6 +25,7 @@
 #include <coterie/crdt/detail/causal_value.hpp>
 #include <coterie/crdt/error.hpp>
 #include <coterie/crdt/lww_map.hpp>
+#include <coterie/crdt/or_counter.hpp>
 #include <coterie/crdt/or_map.hpp>
 #include <coterie/crdt/or_set.hpp>
 #include <coterie/crdt/pn_counter.hpp>
@@ -327,7 +328,7 @@ TEST_CASE("whatever a function does to a value of a map, the map and the delta t
              or_map<text, mv_register<text>>, or_map<text, ew_flag<>>, or_map<text, dw_flag<>>,
              or_map<text, g_counter<>>, or_map<text, pn_counter<>>, or_map<text, bounded_counter<>>,
              or_map<text, lww_register<text>>, or_map<text, or_map<text, or_set<text>>>,
-             or_map<text, or_map<text, pn_counter<>>>,
+             or_map<text, or_map<text, pn_counter<>>>, or_map<text, or_counter<>>,
              or_map<text, or_map<text, or_map<text, mv_register<text>>>>>(random);
 }
 
@@ -395,13 +396,13 @@ TEST_CASE("anti-entropy loses nothing where the function of an update fails") {
         CHECK_FALSE(count.next_deadline().has_value());
 
         crdt::lww_map<int, int> rows;
-        rows.assign(named(1), test::stamped(1), 1, 10);
+        rows.assign_at(named(1), test::stamped(1), 1, 10);
         auto map = made(rows);
         settle(map);
         const auto overwrite_and_add = [](auto& m) {
-            m.remove(named(1), test::stamped(2), 1);
-            m.assign(named(1), test::stamped(2), 2, 20);
-            m.assign(named(1), test::stamped(2), 3, 30);
+            m.remove_at(named(1), test::stamped(2), 1);
+            m.assign_at(named(1), test::stamped(2), 2, 20);
+            m.assign_at(named(1), test::stamped(2), 3, 30);
         };
         fail(map, overwrite_and_add, throws);
         CHECK(map.state() == rows);

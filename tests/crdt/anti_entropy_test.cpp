@@ -184,7 +184,8 @@ std::uint64_t entries_of_a_map(const links_of_nodes& links, std::uint64_t percen
         for (std::uint64_t n = 0; n < written; ++n) {
             const std::uint64_t key = (first + n) % 1000;
             const std::size_t owner = key % 15;
-            net.update(owner, [&](rounds_by_key& m) { return m.assign(owner, round, key, round); });
+            net.update(owner,
+                       [&](rounds_by_key& m) { return m.assign_at(owner, round, key, round); });
         }
     });
 }

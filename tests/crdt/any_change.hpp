@@ -22,10 +22,13 @@
 #include <coterie/crdt/lww_map.hpp>
 #include <coterie/crdt/lww_register.hpp>
 #include <coterie/crdt/mv_register.hpp>
+#include <coterie/crdt/or_counter.hpp>
 #include <coterie/crdt/or_map.hpp>
 #include <coterie/crdt/or_set.hpp>
 #include <coterie/crdt/pn_counter.hpp>
 #include <coterie/crdt/rw_set.hpp>
+
+#include "crdt/remove_key.hpp"
 
 namespace coterie::test {
 
@@ -63,6 +66,11 @@ inline crdt::bounded_counter<> change(crdt::bounded_counter<>& s, std::uint64_t 
     if (what % 3 == 1) return delta_or_none(s.decrement(named(r), x));
     return delta_or_none(s.transfer(named(r), named(x % 3 + 1), x / 3));
 }
+inline crdt::or_counter<> change(crdt::or_counter<>& s, std::uint64_t r, std::uint64_t what,
+                                 std::uint64_t x) {
+    if (what % 8 == 7) return s.clear(named(r));
+    return delta_or_none(what % 2 == 0 ? s.increment(named(r), x) : s.decrement(named(r), x));
+}
 template <class T>
 crdt::g_set<T> change(crdt::g_set<T>& s, std::uint64_t, std::uint64_t, std::uint64_t x) {
     return s.add(element<T>(x));
@@ -85,7 +93,7 @@ crdt::rw_set<T> change(crdt::rw_set<T>& s, std::uint64_t r, std::uint64_t what, 
 template <class T>
 crdt::lww_register<T> change(crdt::lww_register<T>& s, std::uint64_t r, std::uint64_t what,
                              std::uint64_t x) {
-    return s.assign(named(r), stamped(what), element<T>(x));
+    return s.assign_at(named(r), stamped(what), element<T>(x));
 }
 template <class T>
 crdt::mv_register<T> change(crdt::mv_register<T>& s, std::uint64_t r, std::uint64_t what,
@@ -114,19 +122,19 @@ template <class K, class V>
 crdt::lww_map<K, V> change(crdt::lww_map<K, V>& s, std::uint64_t r, std::uint64_t what,
                            std::uint64_t x) {
     const K key = element<K>(x % 3);
-    if (what % 4 == 3) return s.remove(named(r), stamped(what), key);
-    return s.assign(named(r), stamped(what), key, element<V>(x / 3));
+    if (what % 4 == 3) return s.remove_at(named(r), stamped(what), key);
+    return s.assign_at(named(r), stamped(what), key, element<V>(x / 3));
 }
 template <class K, class V>
 crdt::or_map<K, V> change(crdt::or_map<K, V>& s, std::uint64_t r, std::uint64_t what,
                           std::uint64_t x) {
     const K key = element<K>(x % 3);
     if constexpr (crdt::or_map<K, V>::is_removable) {
-        if (what % 8 == 7) return s.clear(named(r));
-        if (what % 8 > 4) return s.remove(named(r), key);
+        if (what % 8 == 7) return clear_keys(s, named(r));
+        if (what % 8 > 4) return remove_key(s, named(r), key);
     }
     // Odd amounts take the map's own calls, which must have the same results as an update.
-    if constexpr (std::same_as<V, crdt::pn_counter<>>) {
+    if constexpr (requires { s.decrement(named(r), key); }) {
         if (x / 3 % 2 == 1 && what / 8 % 2 == 1)
             return delta_or_none(s.decrement(named(r), key, x / 3));
     }
@@ -190,6 +198,8 @@ void for_each_type(F&& f) {
     f.template operator()<or_map<text, or_map<text, or_map<text, g_counter<>>>>>(
         "or_map<string, or_map<string, or_map<string, g_counter>>>");
     f.template operator()<three_fields>("struct");
+    f.template operator()<or_counter<>>("or_counter");
+    f.template operator()<or_map<text, or_counter<>>>("or_map<string, or_counter>");
 }
 
 }  // namespace coterie::test

@@ -13,12 +13,14 @@
 #include <coterie/crdt/g_set.hpp>
 #include <coterie/crdt/lww_map.hpp>
 #include <coterie/crdt/mv_register.hpp>
+#include <coterie/crdt/or_counter.hpp>
 #include <coterie/crdt/or_map.hpp>
 #include <coterie/crdt/or_set.hpp>
 #include <coterie/crdt/pn_counter.hpp>
 #include <coterie/crdt/rw_set.hpp>
 
 #include "crdt/any_change.hpp"
+#include "crdt/remove_key.hpp"
 
 namespace coterie::test {
 
@@ -54,9 +56,12 @@ crdt::mv_register<T> put(crdt::mv_register<T>& s, const replica_id& r, number i)
 }
 template <class K, class V>
 crdt::lww_map<K, V> put(crdt::lww_map<K, V>& s, const replica_id& r, number i) {
-    return s.assign(r, next_time(), i, i);
+    return s.assign_at(r, next_time(), i, i);
 }
 inline crdt::pn_counter<> put(crdt::pn_counter<>& s, const replica_id& r, number) {
+    return *s.increment(r);
+}
+inline crdt::or_counter<> put(crdt::or_counter<>& s, const replica_id& r, number) {
     return *s.increment(r);
 }
 inline crdt::bounded_counter<> put(crdt::bounded_counter<>& s, const replica_id& r, number) {
@@ -79,11 +84,11 @@ crdt::rw_set<T> take(crdt::rw_set<T>& s, const replica_id& r, number i) {
 }
 template <class K, class V>
 crdt::lww_map<K, V> take(crdt::lww_map<K, V>& s, const replica_id& r, number i) {
-    return s.remove(r, next_time(), i);
+    return s.remove_at(r, next_time(), i);
 }
 template <class S>
 S take(S& s, const replica_id& r, number i) {
-    return s.remove(r, i);
+    return remove_key(s, r, i);
 }
 
 /// The elements or keys of a container itself.

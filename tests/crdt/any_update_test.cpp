@@ -21,6 +21,7 @@
 #include <coterie/crdt/lww_map.hpp>
 #include <coterie/crdt/lww_register.hpp>
 #include <coterie/crdt/mv_register.hpp>
+#include <coterie/crdt/or_counter.hpp>
 #include <coterie/crdt/or_map.hpp>
 #include <coterie/crdt/or_set.hpp>
 #include <coterie/crdt/pn_counter.hpp>
@@ -172,7 +173,7 @@ void check_all_replicas(std::mt19937_64& random) {
 TEST_CASE("any function changes one key of a map alone, or is refused") {
     std::mt19937_64 random(test::seed());
     using namespace crdt;
-    check_maps<or_set<text>, rw_set<text>, mv_register<text>, ew_flag<>, pn_counter<>,
+    check_maps<or_set<text>, rw_set<text>, mv_register<text>, ew_flag<>, pn_counter<>, or_counter<>,
                lww_map<text, text>, or_map<text, or_set<text>>>(random);
 }
 

@@ -56,8 +56,8 @@ void grow(every_kind& value, int number) {
     const copy_only item(number);
     value.seen.add(item);
     value.issued.add(item);
-    value.settings.assign(me, number, 0, item);
-    value.latest.assign(me, number, item);
+    value.settings.assign_at(me, number, 0, item);
+    value.latest.assign_at(me, number, item);
     value.title.assign(me, item).value();
     value.allowed.add(me, item).value();
     grow(value.cart, number);

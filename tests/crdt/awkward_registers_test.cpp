@@ -41,7 +41,7 @@ void check_register(const Assign& assign, bool larger_wins = true) {
             Register merged = state_of(a, 0);
             merge_into(merged, state_of(b, 1));
             const bool takes_larger = larger_wins || has_nan(a) || has_nan(b);
-            REQUIRE(awkward<T>::number(*merged.value()) == ((a < b) == takes_larger ? b : a));
+            REQUIRE(awkward<T>::number(*merged.get_if()) == ((a < b) == takes_larger ? b : a));
             REQUIRE((state_of(a, 0) == state_of(b, 1)) == (a == b));
         }
     }
@@ -56,9 +56,9 @@ TEMPLATE_LIST_TEST_CASE("an awkward type is the value of a register", "", test::
     check_register<T, crdt::min_register<T>>(plain, false);
     // The value breaks a tie, and then it is the timestamp too.
     check_register<T, crdt::lww_register<T, int, int>>(
-        [](auto& r, const T& x) { return r.assign(1, 1, x); });
+        [](auto& r, const T& x) { return r.assign_at(1, 1, x); });
     check_register<T, crdt::lww_register<T, T, int>>(
-        [](auto& r, const T& x) { return r.assign(1, x, x); });
+        [](auto& r, const T& x) { return r.assign_at(1, x, x); });
 }
 
 TEMPLATE_LIST_TEST_CASE("concurrent awkward values stay side by side", "", test::awkward_types) {
@@ -99,9 +99,9 @@ TEST_CASE("anti-entropy carries a value that nests too deeply for a message") {
         CAPTURE(levels);
         const test::recursive tree = test::tree_of(1, levels);
         const int time = levels == 2 ? 1000 : levels;
-        REQUIRE(pair.nodes[0].update(pair.now, [&](auto& r) { r.assign(1, time, tree); }));
+        REQUIRE(pair.nodes[0].update(pair.now, [&](auto& r) { r.assign_at(1, time, tree); }));
         pair.run();
         REQUIRE(pair.has_converged());
-        REQUIRE(*pair.nodes[1].state().value() == tree);
+        REQUIRE(*pair.nodes[1].state().get_if() == tree);
     }
 }

@@ -74,13 +74,13 @@ template <class T>
 struct lww_map_of_itself {
     using state = crdt::lww_map<T, T, int>;
     static state add(state& s, replica_id r, int time, const T& x) {
-        return s.assign(r, time, x, x);
+        return s.assign_at(r, time, x, x);
     }
     static state remove(state& s, replica_id r, int time, const T& x) {
-        return s.remove(r, time, x);
+        return s.remove_at(r, time, x);
     }
     static bool contains(const state& s, const T& x) {
-        return s.contains(x) && awkward<T>::number(*s.find(x)) == awkward<T>::number(x);
+        return s.contains(x) && awkward<T>::number(*s.get_if(x)) == awkward<T>::number(x);
     }
     static numbers read(const state& s) {
         CHECK(numbers_of_keys<T>(s).size() == s.size());

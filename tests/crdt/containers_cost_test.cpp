@@ -116,6 +116,7 @@ TEST_CASE(
     check<rw_set<number>>("rw_set", less);
     check<lww_map<number, number>>("lww_map", million);
     check<or_map<number, pn_counter<>>>("or_map of counters", million);
+    check<or_map<number, or_counter<>>>("or_map of or_counters", less);
     check<or_map<number, or_set<number>>>("or_map of sets", less);
     check<or_map<number, lww_map<number, number>>>("or_map of lww_maps", less);
     check<or_map<number, or_map<number, mv_register<number>>>>("or_map of or_maps", less);

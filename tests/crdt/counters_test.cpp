@@ -164,16 +164,13 @@ TEST_CASE("counters do not wrap") {
     CHECK(x.value_of(c) == all);
     CHECK(x.value_of(b) == 1);
 
+    // The value is 0 again and again, but the sums are full.
     crdt::pn_counter<> z;
-    (void)z.increment(a, all);
-    CHECK(z.value() == std::numeric_limits<std::int64_t>::max());
-    CHECK(z.increment(a) == coterie::unexpected(crdt_errc::counter_overflow));
-    (void)z.decrement(a, all);
+    for (const std::uint64_t n : {all / 2, all / 2, std::uint64_t{1}})
+        REQUIRE((z.increment(a, n) && z.decrement(a, n)));
     CHECK(z.value() == 0);
+    CHECK(z.increment(a) == coterie::unexpected(crdt_errc::counter_overflow));
     CHECK(z.decrement(a) == coterie::unexpected(crdt_errc::counter_overflow));
-    crdt::pn_counter<> below;
-    (void)below.decrement(a, all);
-    CHECK(below.value() == std::numeric_limits<std::int64_t>::min());
     crdt::pn_counter<> least;
     (void)least.decrement(a, std::uint64_t{1} << 63);
     CHECK(least.value() == std::numeric_limits<std::int64_t>::min());

@@ -79,8 +79,8 @@ void check_containers_of(T element) {
         crdt::or_set<T> concurrent;
         one_value.merge(concurrent.add(writer, shared).value());
         emptied.merge(concurrent.clear(writer));
-        latest.assign(writer, i, i, element);
-        tombstones.remove(writer, i, i);
+        latest.assign_at(writer, i, i, element);
+        tombstones.remove_at(writer, i, i);
         sets.update(author, i, [&](auto& set) { return set.add(author, element); }).value();
     }
     check_bound(grown);

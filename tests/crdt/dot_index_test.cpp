@@ -17,6 +17,7 @@
 #include <coterie/crdt/pn_counter.hpp>
 #include <coterie/crdt/rw_set.hpp>
 
+#include "crdt/remove_key.hpp"
 #include "support/catch.hpp"
 
 namespace dot_index_test {
@@ -74,7 +75,8 @@ void check_interrupted_writes(const auto& write) {
         write(indexed, 0);
         write(plain, 0);
         State remover = plain;
-        const coterie::expected<State, crdt::crdt_errc> removal = remover.remove(fragile_name(), 0);
+        const coterie::expected<State, crdt::crdt_errc> removal =
+            test::remove_key(remover, fragile_name(), 0);
         indexed.merge(*removal);
         plain.merge(*removal);
         REQUIRE(indexed == plain);

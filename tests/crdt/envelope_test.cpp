@@ -186,7 +186,7 @@ TEST_CASE("an envelope keeps to the limits") {
 TEST_CASE("without limits, a value above the default limits opens") {
     const decode_limits defaults;
     crdt::lww_register<std::string, int> x;
-    (void)x.assign({1, 0}, 1, std::string(defaults.max_elements + 1, 'x'));
+    (void)x.assign_at({1, 0}, 1, std::string(defaults.max_elements + 1, 'x'));
     const auto bytes = crdt::seal(x);
     const bool is_equal = crdt::open<decltype(x)>(bytes) == x;
     CHECK(is_equal);
@@ -204,7 +204,7 @@ TEST_CASE("without limits, memory is bounded by the size of the input") {
     // Each element takes one byte of the input and 64 KiB of memory.
     using wide = std::vector<std::optional<std::array<std::uint64_t, 1 << 13>>>;
     crdt::lww_register<std::vector<std::optional<std::uint8_t>>, int> x;
-    (void)x.assign({1, 0}, 1, std::vector<std::optional<std::uint8_t>>(1 << 13));
+    (void)x.assign_at({1, 0}, 1, std::vector<std::optional<std::uint8_t>>(1 << 13));
     CHECK(crdt::open<crdt::lww_register<wide, int>>(test::seal_without_signature(x)).error().code ==
           decode_errc::memory_exceeded);
 }

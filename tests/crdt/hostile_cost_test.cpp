@@ -17,6 +17,7 @@
 #include <coterie/crdt/flag.hpp>
 
 #include "crdt/any_container.hpp"
+#include "crdt/remove_key.hpp"
 #include "support/catch.hpp"
 #include "support/steps.hpp"
 
@@ -125,7 +126,7 @@ void check(const char* type) {
                 });
             }
             if constexpr (requires { both.clear(test::named(1)); }) {
-                measure("clear", [&] { (void)both.clear(test::named(1)); });
+                measure("clear", [&] { (void)test::clear_keys(both, test::named(1)); });
             }
         }
         for (const auto& [what, costs] : all) {
@@ -150,6 +151,7 @@ TEST_CASE("no shape of a peer's bytes makes a replicated value slow") {
     check<bounded_counter<>>("bounded_counter");
     check<ew_flag<>>("ew_flag");
     check<or_map<number, pn_counter<>>>("or_map of counters");
+    check<or_map<number, or_counter<>>>("or_map of or_counters");
     check<or_map<number, or_set<number>>>("or_map of sets");
     check<or_map<number, or_map<number, mv_register<number>>>>("or_map of or_maps");
 }

@@ -46,8 +46,8 @@ model found_in(const counters& map) {
 
 void change_and_undo(counters& map, rng& random) {
     const crdt::detail::transaction<counters> never_kept(map);
-    map.remove(counting_replica, key_of(random()));
-    if (random() % 4 == 0) map.clear(counting_replica);
+    map.remove_unless_concurrently_updated(counting_replica, key_of(random()));
+    if (random() % 4 == 0) map.clear_unless_concurrently_updated(counting_replica);
     for (int i = 0; i < 12; ++i) increment(map, key_of(random()));
 }
 
@@ -65,7 +65,7 @@ TEST_CASE("a map finds exactly its keys after removes, merges, undos, copies and
             replica.merge(increment(source, key));
             ++counts[key];
         } else if (action < 90) {
-            const counters delta = source.remove(counting_replica, key);
+            const counters delta = source.remove_unless_concurrently_updated(counting_replica, key);
             replica.merge(action % 2 == 0 ? delta : source);
             counts.erase(key);
         } else if (action < 97) {

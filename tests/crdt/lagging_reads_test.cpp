@@ -31,6 +31,7 @@
 #include <coterie/crdt/rw_set.hpp>
 
 #include "crdt/any_change.hpp"
+#include "crdt/remove_key.hpp"
 #include "support/catch.hpp"
 #include "support/seed.hpp"
 
@@ -257,7 +258,7 @@ crdt::max_register<std::int64_t> change(crdt::max_register<std::int64_t>& r, con
     return r.assign(n);
 }
 void read(const crdt::max_register<std::int64_t>& r, const path& at, view& seen) {
-    if (r.value() != nullptr) seen[at] = *r.value();
+    if (r.has_value()) seen[at] = *r.get_if();
 }
 
 crdt::min_register<std::int64_t> change(crdt::min_register<std::int64_t>& r, const step& s) {
@@ -266,24 +267,25 @@ crdt::min_register<std::int64_t> change(crdt::min_register<std::int64_t>& r, con
     return r.assign(-n);
 }
 void read(const crdt::min_register<std::int64_t>& r, const path& at, view& seen) {
-    if (r.value() != nullptr) seen[at] = -*r.value();
+    if (r.has_value()) seen[at] = -*r.get_if();
 }
 
 // The value is its timestamp, so the latest write is the largest number.
 crdt::lww_register<text> change(crdt::lww_register<text>& r, const step& s) {
     const std::int64_t n = s.number() * s.number();
     s.plain.raise(s.at, "", n);
-    return r.assign(s.me(), test::stamped(static_cast<std::uint64_t>(n)), std::to_string(n));
+    return r.assign_at(s.me(), test::stamped(static_cast<std::uint64_t>(n)), std::to_string(n));
 }
 void read(const crdt::lww_register<text>& r, const path& at, view& seen) {
-    if (r.value() != nullptr) seen[at] = std::stoi(*r.value());
+    if (r.has_value()) seen[at] = std::stoi(*r.get_if());
 }
 
 crdt::lww_map<text, text> change(crdt::lww_map<text, text>& map, const step& s) {
     const text key = s.letter();
     const std::int64_t n = s.number() * s.number();
     s.plain.raise(s.at, key, n);
-    return map.assign(s.me(), test::stamped(static_cast<std::uint64_t>(n)), key, std::to_string(n));
+    return map.assign_at(s.me(), test::stamped(static_cast<std::uint64_t>(n)), key,
+                         std::to_string(n));
 }
 void read(const crdt::lww_map<text, text>& map, const path& at, view& seen) {
     for (const auto& [key, value] : map) seen[at + key] = std::stoi(value);
@@ -295,7 +297,7 @@ crdt::or_map<text, Value> change(crdt::or_map<text, Value>& map, const step& s) 
     const step inner{.plain = s.plain, .random = s.random, .at = s.at + key + "/"};
     if (s.one_in(8)) {
         s.plain.replace(inner.at);
-        return map.remove(s.me(), key);
+        return test::remove_key(map, s.me(), key);
     }
     return map.update(s.me(), key, [&](Value& value) { return change(value, inner); }).value();
 }

@@ -50,10 +50,10 @@ TEST_CASE("chunks are a map, for maps of any size") {
                 round % 3 == 0 ? static_cast<std::uint64_t>(step) % range : random() % range;
             const std::uint64_t t = ++now;
             if (random() % 5 == 0) {
-                (void)m.remove(1, t, key);
+                (void)m.remove_at(1, t, key);
                 plain[key] = {t, std::nullopt};
             } else {
-                (void)m.assign(1, t, key, t);
+                (void)m.assign_at(1, t, key, t);
                 plain[key] = {t, t};
             }
             if (step % 2000 == 1999) {
@@ -68,7 +68,7 @@ TEST_CASE("chunks are a map, for maps of any size") {
             const auto at = plain_x.find(key);
             const bool is_there = at != plain_x.end() && at->second.second.has_value();
             REQUIRE(x.contains(key) == is_there);
-            if (is_there) REQUIRE(*x.find(key) == *at->second.second);
+            if (is_there) REQUIRE(*x.get_if(key) == *at->second.second);
         }
         REQUIRE(x.rows() == plain_x.size());
         REQUIRE(decode<numbers>(encode(x)) == x);
@@ -84,10 +84,10 @@ TEST_CASE("chunks are a map, for maps of any size") {
 
 TEST_CASE("removes are forgotten when everybody has seen them, and not before") {
     settings x;
-    (void)x.assign(a, 1, "kept", "v");
-    (void)x.assign(a, 1, "gone", "v");
-    (void)x.remove(b, 2, "gone");
-    (void)x.remove(b, 9, "later");
+    (void)x.assign_at(a, 1, "kept", "v");
+    (void)x.assign_at(a, 1, "gone", "v");
+    (void)x.remove_at(b, 2, "gone");
+    (void)x.remove_at(b, 9, "later");
     CHECK(x.rows() == 3);
     x.forget_removes_before(2);
     CHECK(x.rows() == 3);
@@ -96,21 +96,21 @@ TEST_CASE("removes are forgotten when everybody has seen them, and not before") 
     CHECK(x.size() == 1);
     CHECK(x.contains("kept"));
     // Whoever had not seen the remove brings the key back.
-    (void)x.assign(a, 1, "gone", "v");
+    (void)x.assign_at(a, 1, "gone", "v");
     CHECK(x.contains("gone"));
 }
 
 TEST_CASE("hostile bytes of lww_maps") {
     settings x;
-    (void)x.assign(a, -1, "a", "b");
-    (void)x.remove(b, 2, "c");
-    (void)x.assign(b, 300, "", "value");
+    (void)x.assign_at(a, -1, "a", "b");
+    (void)x.remove_at(b, 2, "c");
+    (void)x.assign_at(b, 300, "", "value");
     test::check_hostile_bytes(x);
 }
 
 TEST_CASE("an lww_map that was moved from is empty") {
     numbers full;
-    for (std::uint64_t key = 0; key < 2000; ++key) (void)full.assign(1, 1, key, key);
+    for (std::uint64_t key = 0; key < 2000; ++key) (void)full.assign_at(1, 1, key, key);
     const numbers kept = full;
     numbers there = std::move(full);
     CHECK(there == kept);
@@ -128,8 +128,8 @@ TEST_CASE("an lww_map that was moved from is empty") {
 TEST_CASE("value_or returns a copy of a key's value, or the fallback if it is absent or removed") {
     coterie::crdt::lww_map<std::string, bool, int, int> rights;
     CHECK(rights.value_or("delete", true));
-    rights.assign(1, 1, "delete", false);
+    rights.assign_at(1, 1, "delete", false);
     CHECK_FALSE(rights.value_or("delete", true));
-    rights.remove(1, 2, "delete");
+    rights.remove_at(1, 2, "delete");
     CHECK(rights.value_or("delete", true));
 }

@@ -65,7 +65,7 @@ public:
         const replica_id me{.id = at, .incarnation = incarnations_[at]};
         const int key = uniform_between(random_, 0, 2);
         switch (uniform_below(random_, 24U)) {
-            case 0: deltas_.push_back(map.remove(me, key)); break;
+            case 0: deltas_.push_back(map.remove_unless_concurrently_updated(me, key)); break;
             case 1: ++incarnations_[at]; break;
             case 2: map.merge(maps_[uniform_below(random_, maps_.size())]); break;
             case 3: map = decode<Map>(encode(map)).value(); break;
@@ -108,14 +108,15 @@ TEMPLATE_TEST_CASE("a map counts and refuses as an update of its counter does", 
 }
 
 TEST_CASE("a map refuses an increment that overflows only beside the counts of many replicas") {
+    constexpr std::uint64_t largest = most / 2;
     for (const std::uint64_t others : {1U, 2U, 3U, 4U, 7U, 8U, 100U}) {
         counts map;
         REQUIRE(map.increment(ann, 0, 0));
         counts theirs;
         for (std::uint64_t other = 0; other < others; ++other)
-            REQUIRE(theirs.increment({.id = 2, .incarnation = other}, 0, most / (others + 1)));
+            REQUIRE(theirs.increment({.id = 2, .incarnation = other}, 0, largest / (others + 1)));
         map.merge(theirs);
-        const std::uint64_t room = most - (others * (most / (others + 1)));
+        const std::uint64_t room = largest - (others * (largest / (others + 1)));
         CHECK(map.increment(ann, 0, room - 1));
         CHECK(map.increment(ann, 0, 2) == unexpected(crdt_errc::counter_overflow));
         CHECK(map.increment(ann, 0, 1));
@@ -126,7 +127,7 @@ TEST_CASE("a map refuses an increment that overflows only beside the counts of m
 TEST_CASE("a map counts on top of a counter that an earlier release has stored") {
     for (const replica_id& owner : {ann, bob}) {
         crdt::pn_counter<> stored;
-        REQUIRE(stored.increment(owner, most - 5));
+        REQUIRE(stored.increment(owner, most / 2 - 5));
         crdt::detail::count_share<crdt::pn_counter<>> share;
         share.carry(stored);
         counts map;

@@ -134,7 +134,7 @@ TEST_CASE("of a counter a remove takes what it has seen, by replica (riak_dt#98)
     count(x, a, 3);
     amounts y = x;
     count(y, b, 1);
-    x.remove(a, "apples");
+    x.remove_unless_concurrently_updated(a, "apples");
     CHECK_FALSE(x.contains("apples"));
     for (int i = 0; i < 100; ++i) count(x, a, 2);
     CHECK(x.find("apples")->value() == 200);
@@ -144,7 +144,7 @@ TEST_CASE("of a counter a remove takes what it has seen, by replica (riak_dt#98)
     CHECK(x.find("apples")->value() == 201);
     // A replica that counts on while somebody else removes says all that it had said.
     amounts z = x;
-    z.remove({3, 0}, "apples");
+    z.remove_unless_concurrently_updated({3, 0}, "apples");
     count(x, a, 5);
     x.merge(z);
     CHECK(x.find("apples")->value() == 205);
@@ -152,7 +152,7 @@ TEST_CASE("of a counter a remove takes what it has seen, by replica (riak_dt#98)
 
 TEST_CASE("a counter that is read from a map does not wrap") {
     crdt::or_map<int, crdt::pn_counter<>> map;
-    constexpr auto almost_all = ~std::uint64_t{0} - 1;
+    constexpr auto almost_all = (std::uint64_t{1} << 63) - 1;
     REQUIRE(map.update(a, 1, [&](auto& c) { return c.decrement(a, almost_all); }).has_value());
     auto counter = map.find(1).value();
     CHECK(counter.decrement(b, 2) == coterie::unexpected(crdt_errc::counter_overflow));
@@ -177,7 +177,7 @@ TEST_CASE("only the latest total of a replica counts, whichever deltas are missi
     CHECK(y.find("k")->value() == 15);
 
     // A total that begins anew shows that the earlier ones were removed.
-    const auto removed = x.remove(a, "k");
+    const auto removed = x.remove_unless_concurrently_updated(a, "k");
     y.merge(add(x, a, 2));
     CHECK(y.find("k")->value_of(a) == 2);
     y.merge(removed);
@@ -400,8 +400,8 @@ TEST_CASE("the context of a temporary value outlives it") {
 TEST_CASE("a loop over the result of find keeps the value alive") {
     crdt::or_map<int, set> map;
     REQUIRE(map.update(a, 7, [](set& names) { return names.add(a, "ann"); }));
-    static_assert(std::is_same_v<decltype(*map.find(7)), set>);
-    static_assert(std::is_same_v<decltype(map.find(7).value()), set>);
+    static_assert(std::is_same_v<decltype(*map.find(7)), const set>);
+    static_assert(std::is_same_v<decltype(map.find(7).value()), const set>);
     std::string all;
     for (const std::string& name : *map.find(7)) all += name;
     CHECK(all == "ann");
@@ -438,10 +438,10 @@ TEST_CASE("a remove can uncover the overwritten value of a register, but not in 
     crdt::or_map<int, title> there;
     const auto shown = [&here] {
         const title found = here.find(7).value();
-        return *found.value();
+        return *found.get_if();
     };
-    REQUIRE(here.update(a, 7, [](title& name) { return name.assign(a, 1, "old"); }));
-    REQUIRE(there.update(b, 7, [](title& name) { return name.assign(b, 2, "new"); }));
+    REQUIRE(here.update(a, 7, [](title& name) { return name.assign_at(a, 1, "old"); }));
+    REQUIRE(there.update(b, 7, [](title& name) { return name.assign_at(b, 2, "new"); }));
     here.merge(there);
     CHECK(shown() == "new");
     here.merge(there.remove(b, 7));
@@ -449,8 +449,8 @@ TEST_CASE("a remove can uncover the overwritten value of a register, but not in 
 
     crdt::lww_map<int, std::string, int> ours;
     crdt::lww_map<int, std::string, int> theirs;
-    ours.assign(a, 1, 7, "old");
-    ours.merge(theirs.assign(b, 2, 7, "new"));
-    ours.merge(theirs.remove(b, 3, 7));
+    ours.assign_at(a, 1, 7, "old");
+    ours.merge(theirs.assign_at(b, 2, 7, "new"));
+    ours.merge(theirs.remove_at(b, 3, 7));
     CHECK_FALSE(ours.contains(7));
 }

@@ -61,7 +61,7 @@ TEST_CASE("an or_map is a range of keys and values") {
         REQUIRE(map.update(ann, key, [key](auto& n) { return n.decrement(ann, key); }));
         expected[key] = -key;
     }
-    map.remove(ann, 7);
+    map.remove_unless_concurrently_updated(ann, 7);
     expected.erase(7);
 
     std::vector<int> keys;
@@ -93,18 +93,18 @@ TEST_CASE("a loop skips what was removed from an lww_map, an rw_set and a two_ph
     crdt::rw_set<int> rw;
     crdt::two_phase_set<int> two_phase;
     const auto remove = [&](int x) {
-        map.remove(ann, 2, x);
+        map.remove_at(ann, 2, x);
         REQUIRE(rw.remove(ann, x));
         two_phase.remove(x);
     };
     for (int x = 6; x > 0; --x) {
-        map.assign(ann, 1, x, 10 * x);
+        map.assign_at(ann, 1, x, 10 * x);
         REQUIRE(rw.add(ann, x));
         two_phase.add(x);
     }
     for (const int x : {1, 3, 4, 6}) remove(x);
     CHECK(copy_of<std::pair<int, int>>(map) == std::vector<std::pair<int, int>>{{2, 20}, {5, 50}});
-    CHECK(&map.begin()->second == map.find(2));
+    CHECK(&map.begin()->second == map.get_if(2));
     CHECK(copy_of<int>(rw) == std::vector{2, 5});
     CHECK(copy_of<int>(two_phase) == std::vector{2, 5});
 
@@ -142,7 +142,9 @@ TEST_CASE("a pn_counter lists each replica that has counted up or down once") {
         CHECK(copy_of<entry>(stock) == counts);
     }
 
+    // What one replica has counted may be out of range, although the value is not.
     crdt::pn_counter<int> debt;
+    REQUIRE(debt.increment(2, std::numeric_limits<std::int64_t>::max()));
     REQUIRE(debt.decrement(1, std::numeric_limits<std::uint64_t>::max()));
     CHECK(debt.begin()->second == std::numeric_limits<std::int64_t>::min());
 }

@@ -51,35 +51,35 @@ TEST_CASE("a g_set has what was added, a two_phase_set what was not removed eith
 TEST_CASE(
     "no tie is decided differently by two replicas (delta-enabled-crdts#7, cockroachdb#168541)") {
     name x, y;
-    (void)x.assign(a, 6, "bar");
-    (void)y.assign(b, 6, "baz");
+    (void)x.assign_at(a, 6, "bar");
+    (void)y.assign_at(b, 6, "baz");
     name joined = x;
     joined.merge(y);
     y.merge(x);
     CHECK(joined == y);
-    CHECK(*y.value() == "baz");
+    CHECK(*y.get_if() == "baz");
     // Of one replica as well, which wrote twice in one unit of time.
     name z;
-    (void)z.assign(b, 6, "qux");
+    (void)z.assign_at(b, 6, "qux");
     y.merge(z);
     z.merge(joined);
     CHECK(y == z);
-    CHECK(*z.value() == "qux");
+    CHECK(*z.get_if() == "qux");
 }
 
 TEST_CASE("every timestamp is after none: negative ones too, and the smallest") {
     for (const auto t :
          {std::int64_t{-5}, std::int64_t{0}, std::numeric_limits<std::int64_t>::min()}) {
         name x;
-        CHECK(x.value() == nullptr);
-        CHECK(x.timestamp() == nullptr);
-        CHECK(x.writer() == nullptr);
+        CHECK_FALSE(x.has_value());
+        CHECK_FALSE(x.assigned_at().has_value());
+        CHECK_FALSE(x.assigned_by().has_value());
         name y;
-        y.merge(x.assign(a, t, ""));
-        REQUIRE(y.value() != nullptr);
-        CHECK(*y.value() == "");
-        CHECK(*y.timestamp() == t);
-        CHECK(*y.writer() == a);
+        y.merge(x.assign_at(a, t, ""));
+        REQUIRE(y.has_value());
+        CHECK(*y.get_if() == "");
+        CHECK(y.assigned_at() == t);
+        CHECK(y.assigned_by() == a);
     }
 }
 
@@ -96,7 +96,7 @@ TEST_CASE("what a two_phase_set has removed does not come back") {
 
 TEST_CASE("hostile bytes of registers and sets without causality") {
     name x;
-    (void)x.assign(a, -3, "value");
+    (void)x.assign_at(a, -3, "value");
     test::check_hostile_bytes(x);
     test::check_hostile_bytes(name());
     crdt::max_register<std::uint32_t> m;
@@ -115,9 +115,9 @@ TEST_CASE("value_or returns a copy of a register's value, or the fallback") {
     namespace crdt = coterie::crdt;
     crdt::lww_register<bool, int, int> is_admin;
     CHECK(is_admin.value_or(true));
-    is_admin.assign(1, 1, true);
+    is_admin.assign_at(1, 1, true);
     CHECK(is_admin.value_or(false));
-    is_admin.assign(1, 2, false);
+    is_admin.assign_at(1, 2, false);
     CHECK_FALSE(is_admin.value_or(true));
 
     CHECK(crdt::max_register<int>().value_or(7) == 7);

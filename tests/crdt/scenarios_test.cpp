@@ -71,11 +71,11 @@ template <>
 struct player<crdt::lww_register<std::string, std::int64_t, std::string>> {
     static bool play(auto& s, const std::string&, const json& step) {
         if (step[0] != "set") return false;
-        (void)s.assign(step[3].template get<std::string>(), step[2].template get<std::int64_t>(),
-                       step[4].template get<std::string>());
+        (void)s.assign_at(step[3].template get<std::string>(), step[2].template get<std::int64_t>(),
+                          step[4].template get<std::string>());
         return true;
     }
-    static json read(const auto& s) { return s.value() ? json(*s.value()) : json(); }
+    static json read(const auto& s) { return s.has_value() ? json(*s.get_if()) : json(); }
 };
 
 template <>

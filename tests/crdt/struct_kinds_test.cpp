@@ -113,7 +113,7 @@ void check_keys_with_nan() {
     retry::producer_sequencer<Writer> sequencer(1);
     for (const Writer key : {Writer{nan, 0}, Writer{nan, 1}, Writer{2, 1}}) {
         (void)set.add(key);
-        (void)map.assign(1, 1, key, 1);
+        (void)map.assign_at(1, 1, key, 1);
         (void)sequencer.next(key);
     }
     const auto read_set = decode<crdt::g_set<Reader>>(encode(set));

@@ -127,7 +127,7 @@ TEST_CASE("NaN loses against every number in a max_register and a min_register")
 TEST_CASE("an lww_register converges with NaN as a timestamp or a value") {
     using reading = crdt::lww_register<double, double, int>;
     const auto at = [](double time, int replica, double x) {
-        return reading().assign(replica, time, x);
+        return reading().assign_at(replica, time, x);
     };
     check_ascending<reading>({{},
                               at(not_a_number, 1, 5),
@@ -138,8 +138,8 @@ TEST_CASE("an lww_register converges with NaN as a timestamp or a value") {
                               at(-1, 2, not_a_number),
                               at(0, 1, not_a_number)});
     reading x = at(1, 1, 20);
-    (void)x.assign(1, 2, not_a_number);
-    CHECK(std::isnan(*x.value()));
+    (void)x.assign_at(1, 2, not_a_number);
+    CHECK(std::isnan(*x.get_if()));
 }
 
 TEST_CASE("an lww_register breaks a tie of partially ordered values by their encodings") {
@@ -147,7 +147,7 @@ TEST_CASE("an lww_register breaks a tie of partially ordered values by their enc
     const auto at = [](int time, int event_of) {
         clock_type clock;
         REQUIRE(clock.increment(event_of).has_value());
-        return last_seen().assign(1, time, clock);
+        return last_seen().assign_at(1, time, clock);
     };
     check_ascending<last_seen>({{}, at(1, 1), at(1, 2), at(1, 3), at(2, 1)});
 }

@@ -90,7 +90,7 @@ auto reopened(From value) {
 template <class To, class From>
 To reopened_value(const From& x) {
     const auto opened = reopened<To>(x).value();
-    return *opened.value();
+    return *opened.get_if();
 }
 
 template <class To, class From>
@@ -143,7 +143,7 @@ TEST_CASE("signatures have the bytes that the page of formats gives") {
 TEST_CASE("another type of value, timestamp or replica is refused at its place in the signature") {
     using crdt::lww_register;
     lww_register<std::uint32_t, int, int> x;
-    (void)x.assign(1, 1, 7);
+    (void)x.assign_at(1, 1, 7);
     const auto bytes = crdt::seal(x);
     CHECK(crdt::open<lww_register<std::int64_t, int, int>>(bytes).error() == other_type_at(6));
     CHECK(crdt::open<lww_register<std::uint32_t, unsigned, int>>(bytes).error() ==

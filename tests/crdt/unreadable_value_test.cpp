@@ -108,9 +108,9 @@ void check_is_refused(const auto& state) {
 template <class T>
 void check_as_value(const T& unreadable) {
     crdt::lww_map<int, T, int, int> map;
-    map.assign(1, 1, 1, T());
+    map.assign_at(1, 1, 1, T());
     CHECK(crdt::open<decltype(map)>(crdt::seal(map)) == map);
-    map.assign(1, 1, 2, unreadable);
+    map.assign_at(1, 1, 2, unreadable);
     check_is_refused(map);
 }
 
@@ -137,7 +137,7 @@ TEST_CASE("seal fails for such an element, replica or timestamp") {
     check_is_refused(counter);
 
     crdt::lww_register<int, causality::lamport_timestamp<weekday>, int> stamped;
-    stamped.assign(1, {1, weekday{7}}, 1);
+    stamped.assign_at(1, {1, weekday{7}}, 1);
     check_is_refused(stamped);
 }
 

@@ -169,17 +169,11 @@ TEST_CASE("copies of the values of two keys remove each other's elements in a me
     CHECK(listed(m) == "home: home;news: news;");
 }
 
-TEST_CASE("a change of the result of find_or_default does not reach the map") {
-    counts m;
-    REQUIRE(m.find_or_default("home").increment(here).has_value());
-    CHECK(m.empty());
-}
-
 TEST_CASE("a write under an earlier timestamp is lost, although it comes later") {
     crdt::lww_register<std::string, int> name;
-    name.assign(there, 10, "ahead");
-    name.assign(here, 9, "later");
-    CHECK(*name.value() == "ahead");
+    name.assign_at(there, 10, "ahead");
+    name.assign_at(here, 9, "later");
+    CHECK(*name.get_if() == "ahead");
 }
 
 TEST_CASE("a count of a user's own type that restarts after a remove is hidden by an older one") {

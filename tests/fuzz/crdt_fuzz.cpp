@@ -28,6 +28,7 @@
 #include <coterie/crdt/lww_map.hpp>
 #include <coterie/crdt/lww_register.hpp>
 #include <coterie/crdt/mv_register.hpp>
+#include <coterie/crdt/or_counter.hpp>
 #include <coterie/crdt/or_map.hpp>
 #include <coterie/crdt/pn_counter.hpp>
 #include <coterie/crdt/rw_set.hpp>
@@ -92,6 +93,7 @@ constexpr check_function checks[] = {
     check<crdt::or_map<name, crdt::lww_map<name, name, stamp, name>, name>>,
     check<crdt::or_map<name, crdt::ew_flag<name>, name>>,
     check<counters, decoded_counters<counters>>,
+    check<crdt::or_map<name, crdt::or_counter<name>, name>>,
 };
 
 }  // namespace

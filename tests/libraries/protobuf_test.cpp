@@ -237,7 +237,7 @@ TEST_CASE("A message without a required field decodes") {
 
 TEST_CASE("A message with invalid UTF-8 is refused before it is stored") {
     crdt::lww_register<StringValue, int, int> name;
-    name.assign(1, 1, text_message("\xFF"));
+    name.assign_at(1, 1, text_message("\xFF"));
     CHECK(!try_encode(name).has_value());
     CHECK(!crdt::try_seal(name).has_value());
     CHECK_THROWS_AS(crdt::seal(name), bad_expected_access<decode_error>);
@@ -246,17 +246,17 @@ TEST_CASE("A message with invalid UTF-8 is refused before it is stored") {
 TEST_CASE("Registers and maps of messages converge, also in a tie") {
     crdt::lww_register<Order, int, int> a;
     crdt::lww_register<Order, int, int> b;
-    a.assign(1, 5, order_of(1));
-    b.assign(1, 5, order_of(2));
+    a.assign_at(1, 5, order_of(1));
+    b.assign_at(1, 5, order_of(2));
     a = converged(a, b);
-    CHECK(a.value()->amount() == 2);
-    CHECK(std::isnan(a.value()->price()));
+    CHECK(a.get_if()->amount() == 2);
+    CHECK(std::isnan(a.get_if()->price()));
 
     crdt::lww_map<int, shipment, int, int> c;
     crdt::lww_map<int, shipment, int, int> d;
     const shipment sent{order_of(1), {{"paid", Receipt()}}, {shipment()}};
-    c.assign(1, 5, 7, sent);
-    d.assign(1, 5, 7, shipment());
+    c.assign_at(1, 5, 7, sent);
+    d.assign_at(1, 5, 7, shipment());
     c = converged(c, d);
     CHECK((*c.find(7) == sent));
 }
@@ -305,7 +305,7 @@ TEST_CASE("A program keeps its own codec and operators for a message") {
     crdt::max_register<Account> highest;
     highest.assign(plain);
     highest.assign(Account());
-    CHECK(highest.value()->number() == 9);
+    CHECK(highest.get_if()->number() == 9);
 }
 
 TEST_CASE("Messages are the commands, results and state of Raft") {
@@ -369,8 +369,8 @@ TEST_CASE("A message is the value of a replicated map") {
     const StringValue blue = text_message("blue");
     const StringValue invalid = text_message("\xFF");
     const auto last = written_and_read<replication::last_writer_wins<StringValue>>(blue, invalid);
-    REQUIRE(last.value() != nullptr);
-    CHECK((*last.value() == blue));
+    REQUIRE(last.has_value());
+    CHECK((*last.get_if() == blue));
     const auto all =
         written_and_read<replication::siblings<StringValue>>({{}, blue}, {{}, invalid});
     CHECK((all.values() == std::vector{blue}));

@@ -219,7 +219,7 @@ private:
                            [this, least = acknowledged_[key]](const auto& result) {
                                ++(result.has_value() ? reads : failures);
                                if (!result.has_value()) return;
-                               const std::string* const found = result->value();
+                               const std::string* const found = result->get_if();
                                if ((found == nullptr ? 0 : std::stoull(*found)) < least)
                                    ++stale_reads;
                            });

@@ -64,7 +64,7 @@ void wait_for(small_texts& s, const std::string& node) {
 
 /// A read that has succeeded knows of the key.
 bool is_seen(const small_texts::answer& a) {
-    return a.result != outcome::ok || a.value.value() != nullptr;
+    return a.result != outcome::ok || a.value.has_value();
 }
 
 /// "a" and "b" have a key that "c" has missed. "b" gets a new disk, and asks "a" what it lacks. Its second question is held back
@@ -185,7 +185,7 @@ TEST_CASE("what a replica without its keys has says nothing of their age", "[cop
     for (int i = 0; i < 50; ++i) {
         s.run(500ms);
         const auto read = s.read("c", "k", {.max_age = 2s});
-        CHECK((read.result != outcome::ok || *read.value.value() == "new"));
+        CHECK((read.result != outcome::ok || *read.value.get_if() == "new"));
     }
 }
 
@@ -343,8 +343,7 @@ TEST_CASE("a cluster grows from one node to three", "[copying]") {
     s.view().end_change();
     s.tell_view();
     s.isolate("a");
-    for (int i = 0; i < 50; ++i)
-        CHECK(s.read("b", "key " + std::to_string(i)).value.value() != nullptr);
+    for (int i = 0; i < 50; ++i) CHECK(s.read("b", "key " + std::to_string(i)).value.has_value());
 }
 
 TEST_CASE("a key that was held for others is on their disks before it is forgotten", "[copying]") {

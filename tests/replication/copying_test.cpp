@@ -44,7 +44,7 @@ bool is_in_place(const small_texts& s, const names& all, const std::string& k,
     const names r = s.replicas(k);
     return std::ranges::all_of(all, [&](const std::string& n) {
         const text found = s.at(n, k);
-        return std::ranges::count(r, n) > 0 ? found.value() != nullptr && *found.value() == value
+        return std::ranges::count(r, n) > 0 ? found.has_value() && *found.get_if() == value
                                             : found == text();
     });
 }
@@ -58,10 +58,10 @@ TEST_CASE("replicas find out what they lack", "[copying]") {
     s.isolate("c");
     write_some(s, "a", 10, "new");
     s.heal();
-    CHECK(*s.at("c", key(3)).value() == "old");
+    CHECK(s.at("c", key(3)).value_or("nothing") == "old");
     s.run(5s);
-    CHECK(*s.at("c", key(3)).value() == "new");
-    CHECK(*s.at("c", key(13)).value() == "old");
+    CHECK(s.at("c", key(3)).value_or("nothing") == "new");
+    CHECK(s.at("c", key(13)).value_or("nothing") == "old");
 }
 
 TEST_CASE("a replica with a new disk answers when it has copied its keys", "[copying][slow]") {
@@ -78,14 +78,14 @@ TEST_CASE("a replica with a new disk answers when it has copied its keys", "[cop
     CHECK(s.read("c", key(1)).result != outcome::ok);
     s.heal();
     s.run(5s);
-    CHECK(*s.read("c", key(1)).value.value() == "blue");
+    CHECK(s.read("c", key(1)).value.value_or("nothing") == "blue");
     for (int i = 0; i < 300; ++i)
         CHECK(is_in_place(s, {"a", "b", "c"}, key(i), i < 100 ? "blue" : "red"));
     // A restart with the old disk costs nothing.
     s.crash("b");
     s.start("b");
     s.isolate("a");
-    CHECK(*s.read("c", key(1)).value.value() == "blue");
+    CHECK(s.read("c", key(1)).value.value_or("nothing") == "blue");
 }
 
 TEST_CASE("a ring changes while it is written", "[copying][slow]") {
@@ -107,7 +107,7 @@ TEST_CASE("a ring changes while it is written", "[copying][slow]") {
     s.tell_view();
     s.isolate("b");  // it is not needed any more
     for (int i = 0; i < 100; ++i)
-        CHECK(*s.read("e", key(i)).value.value() == (i < 50 ? "meanwhile" : "before"));
+        CHECK(s.read("e", key(i)).value.value_or("nothing") == (i < 50 ? "meanwhile" : "before"));
     s.heal();
     s.run(60s);
     for (int i = 0; i < 100; ++i)
@@ -151,8 +151,9 @@ TEST_CASE("one replica is enough where some age is allowed", "[copying]") {
     s.run(3s);
     write_some(s, "a", 1, "new");
     // "c" knows how long it has heard nothing.
-    CHECK(*s.wait_for(s.begin_read("c", key(0), {.max_age = 1min})).value.value() == "old");
+    CHECK(s.wait_for(s.begin_read("c", key(0), {.max_age = 1min})).value.value_or("nothing") ==
+          "old");
     CHECK(s.read("c", key(0), {.max_age = 2s}).result == outcome::timeout);
     s.heal();
-    CHECK(*s.read("c", key(0), {.max_age = 2s}).value.value() == "new");
+    CHECK(s.read("c", key(0), {.max_age = 2s}).value.value_or("nothing") == "new");
 }

@@ -228,7 +228,7 @@ TEST_CASE("a hint stays when the value has changed on its way", "[replicated_map
     write("two");
     s.deliver(*late);
     s.run(20s);
-    CHECK(*s.at("a", key).value() == "two");
+    CHECK(s.at("a", key).value_or("nothing") == "two");
 }
 
 // A value that nobody has changed for longer than the grace is erased by a node that is no replica any more, instead of being
@@ -289,7 +289,7 @@ TEST_CASE("a write is later than one that had ended before", "[replicated_map]")
     s.shift_clock("a", 300ms);
     CHECK(s.write("a", key, "one", {.w = 3, .is_atomic = true}).result == outcome::ok);
     CHECK(s.write("d", key, "two", {.w = 3, .is_atomic = true}).result == outcome::ok);
-    CHECK(*s.read("d", key).value.value() == "two");
+    CHECK(s.read("d", key).value.value_or("nothing") == "two");
 }
 
 // The clock of a node that stands in steps ahead by more than the grace, and the only copy is erased. `forgotten_before` should not
@@ -324,7 +324,7 @@ TEST_CASE("an atomic read is not undone by the crash of one replica", "[replicat
     s.isolate("b");
     s.notice();
     const auto second = s.read("c", "k", {.r = 2});
-    CHECK((first.result != outcome::ok || *first.value.value() == *second.value.value()));
+    CHECK((first.result != outcome::ok || *first.value.get_if() == *second.value.get_if()));
 }
 
 TEST_CASE("a reader that is two rings behind a writer is refused", "[replicated_map]") {
@@ -336,7 +336,7 @@ TEST_CASE("a reader that is two rings behind a writer is refused", "[replicated_
     s.tell_view({"d", "e", "f"});
     CHECK(s.write("d", "k", "v").result == outcome::ok);
     const auto read = s.read("g", "k");
-    CHECK((read.result != outcome::ok || read.value.value() != nullptr));
+    CHECK((read.result != outcome::ok || read.value.has_value()));
 }
 
 TEST_CASE("a read by fingerprints goes on when who should send the value refuses",
@@ -351,7 +351,7 @@ TEST_CASE("a read by fingerprints goes on when who should send the value refuses
     s.deliver(asked);
     s.settle();
     REQUIRE(s.answer_to(id).has_value());
-    CHECK(*s.answer_to(id)->value.value() == "v");
+    CHECK(s.answer_to(id)->value.value_or("nothing") == "v");
 }
 
 // All replicas have forgotten the deletion, so none has what the client has seen, and its reads fail until somebody writes the key.

@@ -29,9 +29,7 @@ using names = std::vector<std::string>;
 
 const names three{"a", "b", "c"}, five{"a", "b", "c", "d", "e"};
 
-std::string text_of(const store::answer& a) {
-    return a.value.value() != nullptr ? *a.value.value() : "nothing";
-}
+std::string text_of(const store::answer& a) { return a.value.value_or("nothing"); }
 
 names others_than(const names& some) {
     names rest;

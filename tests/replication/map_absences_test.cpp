@@ -119,8 +119,7 @@ private:
         const auto response = map_.read(through, std::to_string(key));
         if (response.result != replication::outcome::ok) return false;
         CAPTURE(key, through);
-        if (has_value_.contains(key))
-            REQUIRE((response.value.value() != nullptr) == has_value_.at(key));
+        if (has_value_.contains(key)) REQUIRE((response.value.has_value()) == has_value_.at(key));
         return true;
     }
 

@@ -5,7 +5,7 @@
 //
 //   map_cluster<last_writer_wins<std::string>> s({"a", "b", "c"});
 //   s.write("a", "colour", "red");                       // ends all that follows from it
-//   CHECK(*s.read("b", "colour").value.value() == "red");
+//   CHECK(*s.read("b", "colour").value.get_if() == "red");
 //   s.isolate("c");
 
 #include <algorithm>

@@ -52,7 +52,7 @@ struct operated_map : small_texts {
         std::optional<std::string> common;
         for (int i = 0; i < key_count; ++i) {
             const answer response = read(through, std::to_string(i), options);
-            const std::string* const value = response.value.value();
+            const std::string* const value = response.value.get_if();
             std::string found = value != nullptr ? *value : "nothing";
             if (response.result != outcome::ok) found = "failed";
             common = common.value_or(found) == found ? found : "mixed";
@@ -104,7 +104,7 @@ TEST_CASE("recipe: a new cluster that serves before all its nodes run", "[recipe
     for (const char* name : {"a", "b"}) s.start(name);
     const small_texts::answer response = s.read("b", "k");
     CHECK(response.result == outcome::ok);
-    CHECK(response.value.value() != nullptr);
+    CHECK(response.value.has_value());
 }
 
 TEST_CASE("recipe: the permanent loss of a replica", "[recipes]") {

@@ -326,7 +326,7 @@ private:
         if constexpr (has_siblings)
             return value.values();
         else
-            return value.value() ? std::vector{*value.value()} : std::vector<std::string>();
+            return value.has_value() ? std::vector{*value.get_if()} : std::vector<std::string>();
     }
     void check_value(unsigned key, const Value& value, const expectation& expected) {
         if (!(expected.state <= value)) violate("an acknowledged write is missing");

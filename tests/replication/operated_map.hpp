@@ -325,11 +325,11 @@ private:
         through.map().read(key, std::chrono::seconds(1), [this, key](const auto& result) {
             if (!result) return;
             ++found_;
-            if (result->value() == nullptr && has_lost_two_ && early_keys_.contains(key)) {
+            if (!result->has_value() && has_lost_two_ && early_keys_.contains(key)) {
                 ++tally["reads of a write that has lost both copies"];
                 return;
             }
-            run_.expect(result->value() != nullptr && *result->value() == key,
+            run_.expect(result->has_value() && *result->get_if() == key,
                         "a read misses an acknowledged write: " + key);
         });
     }

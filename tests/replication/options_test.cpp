@@ -43,7 +43,7 @@ void outage(const replicated_map_options& o) {
     s.run(seconds(10));
     s.heal();
     s.run(minutes(2));
-    CHECK(s.at(away, "k").value() != nullptr);
+    CHECK(s.at(away, "k").has_value());
     s.isolate(writer);
     const auto alone = s.begin_write(writer, "k", "w");
     if (o.requests.timeout == no_limit) {
@@ -165,7 +165,7 @@ TEST_CASE("options of a read") {
         s.run(seconds(1));
         const auto answer = s.answer_to(read).value_or(test::small_texts::answer());
         // Without speculation, a read that has asked the silent replica can only wait.
-        CHECK((answer.result == outcome::timeout || answer.value.value() != nullptr));
+        CHECK((answer.result == outcome::timeout || answer.value.has_value()));
     });
 
     SET_ALONE(bad, level) = quorum::consistency_level::any;

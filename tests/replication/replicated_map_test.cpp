@@ -43,14 +43,14 @@ TEST_CASE("a write can be read at every node", "[replicated_map]") {
     for (const std::string& name : five) {
         const auto read = s.read(name, "colour");
         CHECK(read.result == outcome::ok);
-        REQUIRE(read.value.value() != nullptr);
-        CHECK(*read.value.value() == "red");
-        CHECK(s.read(name, "size").value.value() == nullptr);
+        REQUIRE(read.value.has_value());
+        CHECK(*read.value.get_if() == "red");
+        CHECK_FALSE(s.read(name, "size").value.has_value());
     }
     CHECK(copies(s, five, "colour") == 3);
     CHECK(copies(s, s.replicas("colour"), "colour") == 3);
     CHECK(s.write("b", "colour", std::nullopt).result == outcome::ok);
-    CHECK(s.read("c", "colour").value.value() == nullptr);
+    CHECK_FALSE(s.read("c", "colour").value.has_value());
     CHECK(s.read("c", "colour").value.is_deleted());
 }
 
@@ -91,7 +91,7 @@ TEST_CASE("a write that too few replicas take has an unknown end", "[replicated_
     CHECK(written.needed == 2);
     CHECK(written.got == 1);
     s.heal();
-    CHECK(*s.read("a", "k").value.value() == "v");  // it has happened after all
+    CHECK(s.read("a", "k").value.value_or("nothing") == "v");  // it has happened after all
 }
 
 TEST_CASE("a read repairs replicas that are behind", "[replicated_map]") {
@@ -100,9 +100,9 @@ TEST_CASE("a read repairs replicas that are behind", "[replicated_map]") {
     s.isolate("c");
     s.write("a", "k", "new", {.w = 2});
     s.heal();
-    CHECK(*s.at("c", "k").value() == "old");
-    CHECK(*s.read("c", "k").value.value() == "new");
-    CHECK(*s.at("c", "k").value() == "new");
+    CHECK(s.at("c", "k").value_or("nothing") == "old");
+    CHECK(s.read("c", "k").value.value_or("nothing") == "new");
+    CHECK(s.at("c", "k").value_or("nothing") == "new");
 }
 
 TEST_CASE("a read whose repair cannot begin ends once", "[replicated_map]") {
@@ -139,9 +139,9 @@ TEST_CASE("fingerprints stand for values that are the same", "[replicated_map]")
     s.write("a", "k", "new", {.w = 2});
     s.heal();
     const auto read = s.read("c", "k", {.by_fingerprint = true});
-    CHECK(*read.value.value() == "new");
-    CHECK(*s.read("a", "k", {.r = 3, .by_fingerprint = true}).value.value() == "new");
-    CHECK(*s.at("c", "k").value() == "new");
+    CHECK(*read.value.get_if() == "new");
+    CHECK(s.read("a", "k", {.r = 3, .by_fingerprint = true}).value.value_or("nothing") == "new");
+    CHECK(s.at("c", "k").value_or("nothing") == "new");
 }
 
 TEST_CASE("writes that do not know of each other both stay", "[replicated_map]") {
@@ -207,7 +207,7 @@ TEST_CASE("an answer that must be durable waits for the disk", "[replicated_map]
     s.settle();
     CHECK(s.answer_to(quick)->result == outcome::ok);
     CHECK(!s.answer_to(id).has_value());
-    CHECK(*s.read("b", "k").value.value() == "v");  // reads go on
+    CHECK(s.read("b", "k").value.value_or("nothing") == "v");  // reads go on
     s.finish_sync("a");
     s.settle();
     CHECK(!s.answer_to(id).has_value());
@@ -228,7 +228,7 @@ TEST_CASE("a read finds a quorum also where several replicas are silent", "[repl
     s.isolate(others.at(1));
     const auto read = s.read("a", "colour", {.r = 3});
     CHECK(read.result == outcome::ok);
-    CHECK(*read.value.value() == "red");
+    CHECK(*read.value.get_if() == "red");
 }
 
 TEST_CASE("a node can show its own copy alone", "[replicated_map]") {
@@ -241,7 +241,7 @@ TEST_CASE("a node can show its own copy alone", "[replicated_map]") {
     const auto own = [&](const std::string& node) {
         return s.read(node, key, {.repair = read_repair::none, .is_own = true}).value;
     };
-    CHECK(*own(replicas[0]).value() == "v");
+    CHECK(own(replicas[0]).value_or("nothing") == "v");
     CHECK(own(replicas[2]) == text());
     for (const char* name : {"a", "b", "c", "d"})
         if (std::ranges::count(replicas, name) == 0)
@@ -264,7 +264,7 @@ TEST_CASE("replicas compare all keys at once when they are asked to", "[replicat
     s.call("c", [](auto& n, steady_time now, auto&) { n.compare_now(now); });
     CHECK(s["c"].status().copies.to_compare > 0);
     s.run(1min);
-    CHECK(*s.at("c", "k").value() == "v");
+    CHECK(s.at("c", "k").value_or("nothing") == "v");
     CHECK(s["c"].status().copies.to_compare == 0);
 }
 

@@ -91,7 +91,7 @@ TEST_CASE("a replicated map keeps what is durable through crashes", "[replicated
     });
     world.run_for(1s);
     CHECK(told.all.at(id).result == replication::outcome::ok);
-    CHECK(*told.all.at(id).value.value() == "red");
+    CHECK(*told.all.at(id).value.get_if() == "red");
 }
 
 TEST_CASE("a clock that drifts or steps loses no write and revives no key", "[replicated_map]") {
@@ -157,7 +157,7 @@ TEST_CASE("reads and other protocols go on while a disk syncs for seconds", "[re
         });
         world.run_for(20ms);
         REQUIRE(told.all.contains(read));
-        CHECK(*told.all.at(read).value.value() == "red");
+        CHECK(*told.all.at(read).value.get_if() == "red");
         CHECK(!told.all.contains(durable));
     }
     for (trace::node_id n = 0; n < 3; ++n)

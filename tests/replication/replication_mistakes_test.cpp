@@ -179,7 +179,7 @@ using number = replication::last_writer_wins<std::uint64_t>;
 using numbers = replication::siblings<std::uint64_t>;
 
 std::vector<std::uint64_t> numbers_in(const number& v) {
-    return v.value() != nullptr ? std::vector{*v.value()} : std::vector<std::uint64_t>();
+    return v.has_value() ? std::vector{*v.get_if()} : std::vector<std::uint64_t>();
 }
 std::vector<std::uint64_t> numbers_in(const numbers& v) { return v.values(); }
 
@@ -546,8 +546,8 @@ private:
         }
         // Which deletion it was is known if that was answered.
         std::optional<std::uint64_t> found;
-        if (value.value() != nullptr) {
-            found = *value.value();
+        if (value.has_value()) {
+            found = *value.get_if();
         } else if (print != 0) {
             if (!prints_.contains(print)) return;
             found = prints_[print];

@@ -229,7 +229,8 @@ TEST_CASE("a remove that races with an heir's increment spares what the heir has
 
     c.at(2).update(test::view_pages(1), seconds(1),
                    [](const auto& done) { CHECK(done.has_value()); });
-    c.update(1, [](shop& s, replica_id me) { s.views.remove(me, 0); }, 2);
+    c.update(
+        1, [](shop& s, replica_id me) { s.views.remove_unless_concurrently_updated(me, 0); }, 2);
     c.settle();
     CHECK(c.state(1).views.find_or_default(0).value() == (has_left ? 1001 : 1));
 }

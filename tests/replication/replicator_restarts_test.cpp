@@ -26,7 +26,7 @@ std::int64_t views_in(const shop& s) { return s.views.find_or_default(0).value()
 /// Each share has a dot, which the remove of its key names.
 std::uint64_t shares_in(shop s) {
     std::uint64_t shares = 0;
-    s.views.remove({}, 0).context().for_each_range(
+    s.views.remove_unless_concurrently_updated({}, 0).context().for_each_range(
         [&](const auto& dots) { shares += dots.last - dots.first + 1; });
     return shares;
 }
@@ -65,7 +65,8 @@ TEST_CASE("a handoff does not revive a key that was removed meanwhile") {
     shop_cluster cluster(3);
     cluster.update(0, view_pages(1, 2), 3);
     cluster.world.partition({{2}});
-    cluster.update(2, [](shop& s, replica_id me) { s.views.remove(me, 1); });
+    cluster.update(
+        2, [](shop& s, replica_id me) { s.views.remove_unless_concurrently_updated(me, 1); });
     REQUIRE(cluster.leave(0).empty());
     cluster.update(1, view_pages(10));
     cluster.world.restart(0);
@@ -172,7 +173,8 @@ TEST_CASE("a restart does not revive what a copy of the directory has removed") 
     cluster.world.restart(0);
     cluster.update(0, view_pages(10));
     cluster.restore(1, cluster.back_up(0));
-    cluster.update(1, [](shop& s, replica_id me) { s.views.remove(me, 0); });
+    cluster.update(
+        1, [](shop& s, replica_id me) { s.views.remove_unless_concurrently_updated(me, 0); });
     CHECK(cluster.converged().views.empty());
 }
 
@@ -227,12 +229,13 @@ TEST_CASE("a node that returns after many restarts of the others revives nothing
     cluster.update(0, view_pages(1, 3), 3);
     cluster.update(2, add_item(7), 3);
     cluster.world.partition({{0, 1}, {2}});
-    cluster.update(2, [](shop& s, replica_id me) { s.views.remove(me, 2); });
+    cluster.update(
+        2, [](shop& s, replica_id me) { s.views.remove_unless_concurrently_updated(me, 2); });
     cluster.update(2, view_pages(100));
     cluster.world.crash(2);
     cluster.update(1, [](shop& s, replica_id me) {
         s.items.remove(me, 7);
-        s.views.remove(me, 1);
+        s.views.remove_unless_concurrently_updated(me, 1);
     });
 
     cluster.options.peers.pop_back();

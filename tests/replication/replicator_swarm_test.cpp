@@ -139,7 +139,7 @@ private:
             s.orders.add(number);
             if (what == kind::add) REQUIRE(s.items.add(me, key));
             if (what == kind::remove) s.items.remove(me, key);
-            if (what == kind::reset) s.views.remove(me, key);
+            if (what == kind::reset) s.views.remove_unless_concurrently_updated(me, key);
             if (what != kind::count) return;
             REQUIRE(increment(s.visits));
             REQUIRE((number % 2 == 0 ? s.views.increment(me, key, amount)

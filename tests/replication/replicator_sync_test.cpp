@@ -52,14 +52,14 @@ struct containers {
         const auto count = [me](auto& counter) { return counter.increment(me); };
         REQUIRE((set.add(me, key) && counts.update(me, key, count) && strict.add(me, key) &&
                  count(total)));
-        latest.assign(me, time, key, number);
+        latest.assign_at(me, time, key, number);
         once.add(key);
     }
     void erase(replica_id me, int number, int time) {
         const std::string key = std::string(40, 'k') + std::to_string(number);
         set.remove(me, key);
-        counts.remove(me, key);
-        latest.remove(me, time, key);
+        counts.remove_unless_concurrently_updated(me, key);
+        latest.remove_at(me, time, key);
         once.remove(key);
         REQUIRE(strict.remove(me, key));
     }

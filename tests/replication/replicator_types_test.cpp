@@ -142,7 +142,7 @@ TEST_CASE("a handoff reaches into nested maps") {
     const replica_id me = cluster.at(0).protocol().own_id();
     CHECK(all.seats.find_or_default(1).quota(me) == 5);
     CHECK(all.views.find_or_default(1).find_or_default(2).value() == 5);
-    all.views.clear(me).context().for_each_range(
+    all.views.clear_unless_concurrently_updated(me).context().for_each_range(
         [&](const auto& shares) { CHECK(shares.replica == me); });
 }
 

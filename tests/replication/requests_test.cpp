@@ -75,13 +75,13 @@ struct cluster {
 TEST_CASE("a write and a read pass their value to a callback") {
     cluster c;
     c.on("b").read("sky", c.keep());
-    CHECK(c.wait().value().value() == nullptr);
+    CHECK_FALSE(c.wait().value().has_value());
     c.on("a").write("sky", "blue", c.keep());
     const text written = c.wait().value();
     c.on("b").read("sky", c.keep());
-    CHECK(*c.wait().value().value() == "blue");
+    CHECK(c.wait().value().value_or("nothing") == "blue");
     c.on("c").read_since("sky", written, {.r = 1}, c.keep());
-    CHECK(*c.wait().value().value() == "blue");
+    CHECK(c.wait().value().value_or("nothing") == "blue");
 }
 
 TEST_CASE("a write in a minority fails, and may have taken effect") {
@@ -94,7 +94,7 @@ TEST_CASE("a write in a minority fails, and may have taken effect") {
     CHECK(written.error().is_indeterminate());
     CHECK(to_string(written.error()) == "too few replicas responded in time (1 of 2 responses)");
     c.on("a").read("sky", {.r = 1}, c.keep());
-    CHECK(*c.wait().value().value() == "grey");
+    CHECK(c.wait().value().value_or("nothing") == "grey");
 }
 
 TEST_CASE("a request that is not sent passes the reason to its callback") {
@@ -128,7 +128,7 @@ TEST_CASE("a read with a timeout gets the value, and is never indeterminate") {
     const text written = c.wait().value();
     std::vector<std::string> seen;
     const auto note = [&](const auto& r) {
-        seen.push_back(r.has_value() ? *r->value() : to_string(r.error()));
+        seen.push_back(r.has_value() ? *r->get_if() : to_string(r.error()));
     };
     c.on("b").read("sky", std::chrono::seconds(1), note);
     c.on("c").read_since("sky", written, {}, std::chrono::seconds(1), note);

@@ -36,7 +36,7 @@ using names = std::vector<std::string>;
 /// Returns the value that an answer has, or how it failed.
 std::string text_in(const small_texts::answer& a) {
     if (a.result != outcome::ok) return "failed";
-    const std::string* const found = a.value.value();
+    const std::string* const found = a.value.get_if();
     return found != nullptr ? *found : "nothing";
 }
 

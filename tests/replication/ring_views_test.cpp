@@ -67,7 +67,7 @@ struct growing_cluster : small_texts {
         for (int i = 0; i < key_count; ++i) {
             const answer response = read(through, std::to_string(i));
             if (response.result != outcome::ok) continue;
-            ++(response.value.value() != nullptr ? counts.found : counts.absent);
+            ++(response.value.has_value() ? counts.found : counts.absent);
         }
         return counts;
     }

@@ -51,7 +51,7 @@ struct labelled_map : test::small_texts {
                     const replication::read_options& options = {}) {
         const answer response = read(through, key, options);
         if (response.result != outcome::ok) return "failed";
-        return response.value.value() != nullptr ? *response.value.value() : "nothing";
+        return response.value.value_or("nothing");
     }
     /// Returns why a node is not ready, or an empty text.
     std::string complaint(const std::string& name) {

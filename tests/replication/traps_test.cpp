@@ -34,9 +34,7 @@ using names = std::vector<std::string>;
 
 const names three{"a", "b", "c"}, five{"a", "b", "c", "d", "e"};
 
-std::string text_of(const store::answer& a) {
-    return a.value.value() != nullptr ? *a.value.value() : "nothing";
-}
+std::string text_of(const store::answer& a) { return a.value.value_or("nothing"); }
 
 names all_but(const names& all, const names& some) {
     names rest;
@@ -196,7 +194,7 @@ TEST_CASE("a repair does not need all replicas", "[traps]") {
         const auto id = s.begin_read("b", "k", how);
         s.run(500ms);
         CHECK(text_of(s.answer_to(id).value()) == "new");
-        CHECK(*s.at("b", "k").value() == "new");
+        CHECK(s.at("b", "k").value_or("nothing") == "new");
     };
     for (const bool is_known : {true, false}) {
         read_without_c(is_known, {.repair = read_repair::blocking});
@@ -354,7 +352,7 @@ TEST_CASE("a fingerprint that comes after the answer still leads to a repair", "
     CHECK(text_of(s.answer_to(id).value()) == "new");
     s.release();
     s.settle();
-    CHECK(*s.at(slow, "k").value() == "new");
+    CHECK(s.at(slow, "k").value_or("nothing") == "new");
     CHECK(s["a"].status().requests.under_way == 0);
 }
 
@@ -436,7 +434,7 @@ struct late_handover {
         s.heal();
         s.notice();
         s.run(100ms);
-        CHECK(*s.at(home, "k").value() == "first");
+        CHECK(s.at(home, "k").value_or("nothing") == "first");
         s.lose_if([this](const store::letter& l) { return l.to == home; });
         CHECK(s.write(other, "k", "second", to_one_disk).result == outcome::ok);
     }

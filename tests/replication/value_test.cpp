@@ -11,11 +11,14 @@
 #include <variant>
 
 #include <coterie/causality/hybrid_timestamp.hpp>
+#include <coterie/causality/replica_id.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/wire.hpp>
+#include <coterie/crdt/extreme_register.hpp>
 #include <coterie/crdt/g_counter.hpp>
 #include <coterie/replication/last_writer_wins.hpp>
+#include <coterie/replication/lattice_value.hpp>
 #include <coterie/replication/replicated_map.hpp>
 #include <coterie/replication/store_event.hpp>
 #include <coterie/replication/store_message.hpp>
@@ -221,4 +224,23 @@ TEST_CASE("value_or returns a copy of the last write, or the fallback after a de
     stamp.time = causality::hybrid_timestamp::from_word(1);
     is_admin.apply(std::nullopt, stamp);
     CHECK(is_admin.value_or(true));
+}
+
+namespace {
+
+struct raise_score {
+    int score = 0;
+
+    auto operator()(crdt::max_register<int>& best, const causality::replica_id& /*me*/) const {
+        return best.assign(score);
+    }
+    bool operator==(const raise_score&) const = default;
+};
+
+}  // namespace
+
+// A register has `has_value`, as the result of an update that can fail has.
+TEST_CASE("the update of a lattice_value may return a register") {
+    replication::lattice_value<crdt::max_register<int>, raise_score> best;
+    CHECK(best.apply({.score = 7}, {}).value().state().value_or(0) == 7);
 }

@@ -50,7 +50,7 @@ std::string read_text(clocked_map& s, const std::string& node,
                       const replication::read_options& how = {}) {
     const auto read = s.read(node, "k", how);
     if (read.result != outcome::ok) return describe(read.result);
-    return read.value.value() != nullptr ? *read.value.value() : "nothing";
+    return read.value.value_or("nothing");
 }
 
 /// Deletes the key on a and b. The node c is down, and still has the value.

@@ -33,7 +33,7 @@ template <class Store>
 std::map<int, int> numbers_in(Store& store) {
     std::map<int, int> numbers;
     const auto note = [&](std::uint64_t, const fragile& key, const fragile_value& value) {
-        numbers[key.number] = value.value()->number;
+        numbers[key.number] = value.get_if()->number;
         return true;
     };
     return store.scan(0, 0, nullptr, note).has_value() ? numbers : std::map<int, int>();

@@ -18,6 +18,7 @@
 #include <coterie/crdt/lww_map.hpp>
 #include <coterie/crdt/lww_register.hpp>
 #include <coterie/crdt/mv_register.hpp>
+#include <coterie/crdt/or_counter.hpp>
 #include <coterie/crdt/or_map.hpp>
 #include <coterie/crdt/or_set.hpp>
 #include <coterie/crdt/pn_counter.hpp>
@@ -107,6 +108,10 @@ int main() {
     crdt::g_counter<> likes;
     // gdb: -4
     crdt::pn_counter<> balance;
+    // gdb: -3
+    crdt::or_counter<> line;
+    // gdb: or_map of 1 = {["tea"] = 5}
+    crdt::or_map<string, crdt::or_counter<>> lines;
     // gdb: 6
     crdt::bounded_counter<> stock;
     // gdb: lww_register = {value = "Ann", timestamp = 1700000000123,7 (2023-11-14 22:13:20.123 UTC), replica = 1.0}
@@ -145,9 +150,9 @@ int main() {
     is_done = is_done && cart.add(ann, "pears") && cart.add(bob, "apples");
     is_done = is_done && wishes.add(ann, "pears") && wishes.remove(ann, "pears") &&
               wishes.add(ann, "apples");
-    profile.assign(ann, hybrid, "name", "Ann");
-    profile.assign(ann, hybrid, "age", "7");
-    profile.remove(bob, hybrid, "age");
+    profile.assign_at(ann, hybrid, "name", "Ann");
+    profile.assign_at(ann, hybrid, "age", "7");
+    profile.remove_at(bob, hybrid, "age");
     is_done = is_done &&
               lists.update(ann, "fruit", [&](auto& set) { return set.add(ann, "plums"); }) &&
               lists.update(ann, "nuts", [&](auto& set) { return set.add(ann, "almonds"); }) &&
@@ -165,7 +170,9 @@ int main() {
     is_done = is_done && likes.increment(ann, 7) && likes.increment(bob, 5) &&
               balance.increment(ann, 1) && balance.decrement(bob, 5) && stock.increment(ann, 10) &&
               stock.transfer(ann, bob, 5) && stock.decrement(bob, 4);
-    name.assign(ann, hybrid, "Ann");
+    name.assign_at(ann, hybrid, "Ann");
+    is_done = is_done && line.increment(ann, 1) && line.decrement(bob, 4) &&
+              lines.increment(ann, "tea", 2) && lines.increment(ann, "tea", 3);
     crdt::mv_register<string> other;
     is_done = is_done && colour.assign(ann, "red") && other.assign(bob, "blue");
     colour.merge(other);

@@ -82,8 +82,8 @@ def store(value):
 
 
 def rows(table):
-    """The rows of a sorted_rows, or of an array in its place."""
-    if not any(field.name == "first_" for field in table.type.strip_typedefs().fields()):
+    """The rows of a sorted_rows or a summed_rows, or of an array in its place."""
+    if not any(field.name in ("first_", "sum_") for field in table.type.strip_typedefs().fields()):
         yield from array(table)
         return
     yield from array(table["first_"])
@@ -308,7 +308,7 @@ def joined(g_counters):
 
 
 def dot_values(value):
-    """What an or_map keeps of a value: the shares of a counter, or one value for each event."""
+    """What an or_map keeps of a value: the shares or amounts of a counter, or one value for each event."""
     entries = list(rows(value["entries_"]))
     kind = str(value.type.strip_typedefs().template_argument(0).strip_typedefs())
     if "::count_share<" in kind:
@@ -320,6 +320,8 @@ def dot_values(value):
         if has_down:
             return Text(str(counted + joined(c["up_"] for c in carried) - joined(c["down_"] for c in carried)))
         return Text(str(counted + joined(carried)))
+    if "::summed_rows<" in str(value["entries_"].type.strip_typedefs()):
+        return Text(str(sum(int(entry["held_value"]) for entry in entries)))
     if kind.endswith("::nothing"):
         return Text(f"marked by {len(entries)}")
     if len(entries) == 1:
@@ -358,6 +360,7 @@ PRINTERS = {
     "crdt::or_map": lambda v: Map("or_map", keyed(store(v))),
     "crdt::g_counter": lambda v: Text(str(total(v["counts_"]))),
     "crdt::pn_counter": lambda v: Text(str(total(v["up_"]["counts_"]) - total(v["down_"]["counts_"]))),
+    "crdt::or_counter": lambda v: dot_values(store(v)),
     "crdt::bounded_counter": bounded_counter,
     "crdt::lww_register": lww_register,
     "crdt::mv_register": lambda v: Set(

@@ -74,6 +74,7 @@ public:
     }
 
     /// Calls `f(state)` to change the value, and sends all that f did to the peers, at the next tick, which is due now.
+    /// Returns: that delta, which you can store before that tick.
     ///
     /// f need not return anything. If it returns a State, that is merged. If it returns an error or throws, the value
     /// is what it was before. A value that nests too deeply to be sent is accepted, so check deep trees with `try_seal`.
@@ -81,16 +82,16 @@ public:
     /// Errors: that of f; reused_dot; update_in_progress if it is called from f. Complexity: that of the change; for
     /// a type of your own, that of a copy and of `delta_since`.
     template <class F>
-    [[nodiscard]] expected<void, crdt_errc> update(steady_time now, F&& f) {
+    [[nodiscard]] expected<State, crdt_errc> update(steady_time now, F&& f) {
         if (updates_ > 0) return unexpected(crdt_errc::update_in_progress);
         exchange_.make_room();
         const coterie::detail::counted_scope updating(updates_);
         detail::transaction<State> work(exchange_.state());
         auto delta = detail::apply_change(work, exchange_.state(), f);
-        if (!delta.has_value()) return unexpected(delta.error());
-        publish(std::move(*delta), now);
+        if (!delta.has_value()) return delta;
+        publish(*delta, now);
         work.keep();
-        return {};
+        return delta;
     }
 
     /// Merges a delta or a state, and sends it to the peers. Unlike `update`, it never copies the whole value.

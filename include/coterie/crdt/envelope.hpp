@@ -15,8 +15,9 @@
 // a codec of your own matches any type, unless the codec has a `static constexpr std::string_view name_on_wire`. CRDTs
 // of your own have numbers from 128 to 255: see wire_type.hpp.
 //
-// The version is 4 if the signature describes a struct, a variant or a duration, or if the value needs padding.
-// Otherwise it is 3. Envelopes of the versions 1 and 2 open too. They have no signature, so only their type is checked.
+// The version is 5 if the type has an or_counter. It is 4 if the signature describes a struct, a variant or a duration, or
+// if the value needs padding. Otherwise it is 3. Envelopes of the versions 1 and 2 open too. They have no signature, so
+// only their type is checked.
 
 #include <algorithm>
 #include <array>
@@ -132,6 +133,7 @@ concept has_later_envelope = requires { codec<L>::envelope_version; };
 
 inline constexpr std::uint8_t version_with_signature = 3;
 inline constexpr std::uint8_t version_with_padding = 4;
+inline constexpr std::uint8_t newest_envelope_version = 5;
 inline constexpr std::uint8_t padding_tag = 127;  // No type has this number.
 inline constexpr std::size_t memory_per_byte = 128;
 
@@ -166,13 +168,17 @@ std::vector<std::byte> seal_as(std::uint8_t version, std::span<const std::byte> 
     return bytes;
 }
 
-/// Seals in the oldest version that can hold the value, so that as many releases as possible can open it.
+/// Returns the oldest version that can hold a value, so that as many releases as possible can open it.
+inline std::uint8_t envelope_version_for(std::span<const std::byte> signature,
+                                         bool is_padded) noexcept {
+    return std::max(first_version_of(signature),
+                    is_padded ? version_with_padding : version_with_signature);
+}
+
 template <class L>
 std::vector<std::byte> seal_with_signature(const L& value, std::size_t padding = 0) {
     const std::vector<std::byte> signature = signature_bytes<L>();
-    const bool is_newer = padding != 0 || has_tag_of_version_4(signature);
-    return seal_as(is_newer ? version_with_padding : version_with_signature, signature, value,
-                   padding);
+    return seal_as(envelope_version_for(signature, padding != 0), signature, value, padding);
 }
 
 /// Returns the default limits, raised in proportion to an input of `size` bytes.
@@ -217,7 +223,7 @@ template <class L>
             decode_error{decode_errc::invalid_value, offset, decode_mismatch::other_type});
     };
     (void)r.raw(envelope_magic.size());
-    const std::uint8_t version = r.version(version_with_padding);
+    const std::uint8_t version = r.version(newest_envelope_version);
     if (version >= version_with_signature) {
         const std::size_t begin = r.offset();
         const bool is_padded = reader(r).fixed<std::uint8_t>() == padding_tag;
@@ -225,12 +231,12 @@ template <class L>
             (void)r.fixed<std::uint8_t>();
             (void)r.bytes();
         }
+        const std::size_t signature = r.offset();
         check_signature(r, signature_bytes<L>());
         if (!r.ok() && r.error().code == decode_errc::invalid_value)
             return other_type(r.error().offset);
-        // The writer takes version 4 only for what needs it, so a value has one envelope.
-        const bool needs_version_4 = is_padded || has_tag_of_version_4(r.read_since(begin));
-        if (r.ok() && needs_version_4 != (version == version_with_padding))
+        // The writer takes a later version only for what needs it, so a value has one envelope.
+        if (r.ok() && version != envelope_version_for(r.read_since(signature), is_padded))
             return unexpected(decode_error{decode_errc::unsupported_version, begin - 1});
     } else if (version == 0 || version > version_without_signature<L>) {
         r.fail(decode_errc::unsupported_version);

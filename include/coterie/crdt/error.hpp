@@ -20,14 +20,14 @@ enum class crdt_errc : std::uint8_t {
     not_enough_quota,
     /// Two replicas use one replica id. To do: give a new id to the replica that lost its state.
     reused_dot,
-    /// The amount is no whole number of 64 bits, or is negative where only a pn_counter takes that. To do: check
+    /// The amount is no whole number of 64 bits, or is negative where the counter only grows. To do: check
     /// the amount.
     invalid_amount,
     /// The function of an or_map's update merged or returned a value that is not from its key of this map. To do:
     /// add the elements one by one, or merge whole maps.
     foreign_value,
-    /// The function of an update changed the map or the replica that had called it, or copied or encoded a map whose
-    /// value it had. To do: do that after the update.
+    /// The function of an update changed the map or the replica that had called it, began another update of the same
+    /// value, or copied or encoded a map whose value it had. To do: do that after the update.
     update_in_progress,
     /// The function of an update returned a std::error_code or a std::errc that is set. To do: keep that code in a
     /// variable, if you need it.

@@ -48,10 +48,21 @@ public:
         if (best_.has_value()) return *best_;
         return fallback;
     }
+    /// A register may have no value.
+    // clang-format off: compilers quote this line in their error
+    const T* value() const = delete;  // Call value_or(fallback), or get_if() for a pointer.
+    // clang-format on
+
+    /// Returns whether there was an assignment.
+    [[nodiscard]] bool has_value() const noexcept { return best_.has_value(); }
 
     /// Returns a pointer to the best value, or null before the first assignment. It is valid until the register changes
     /// or ends.
-    [[nodiscard]] const T* value() const noexcept { return best_.has_value() ? &*best_ : nullptr; }
+    [[nodiscard]] const T* get_if() const& noexcept { return has_value() ? &*best_ : nullptr; }
+    /// A pointer into a temporary would dangle.
+    // clang-format off: compilers quote this line in their error
+    const T* get_if() const&& = delete;  // Call value_or(fallback), or give the register a name.
+    // clang-format on
 
     /// The least upper bound: the better of the two.
     void merge(const Derived& other) {
@@ -125,7 +136,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI {
 template <class Register>
     requires((Register::type_on_wire == crdt::wire_type::max_register ||
               Register::type_on_wire == crdt::wire_type::min_register) &&
-             encodable<std::remove_cvref_t<decltype(*std::declval<const Register&>().value())>>)
+             encodable<std::remove_cvref_t<decltype(*std::declval<const Register&>().get_if())>>)
 struct codec<Register> {
     static void encode(writer& w, const Register& x) {
         w.boolean(x.best_.has_value());

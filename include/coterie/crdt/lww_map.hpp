@@ -5,8 +5,8 @@
 // nothing, and stays as a row.
 //
 //   crdt::lww_map<std::string, std::string> settings;
-//   settings.assign(me, *clock.now(), "theme", "dark");        // a hybrid_logical_clock's timestamps
-//   settings.remove(me, *clock.now(), "font");
+//   settings.assign(me, std::chrono::system_clock::now(), "theme", "dark");
+//   settings.remove(me, std::chrono::system_clock::now(), "font");
 //   const std::string theme = settings.value_or("theme", "light");
 //
 // Loses, without a notice: of concurrent changes to one key all but one, as lww_register does. Costs: a row for each
@@ -22,6 +22,7 @@
 
 #include <coterie/causality/hybrid_timestamp.hpp>
 #include <coterie/causality/replica_id.hpp>
+#include <coterie/core/clock.hpp>
 #include <coterie/core/detail/boxed.hpp>
 #include <coterie/core/detail/content_count.hpp>
 #include <coterie/core/detail/cursor_iterator.hpp>
@@ -73,18 +74,41 @@ public:
         }
     };
 
-    /// Assigns a value, unless the key has a later assignment. Returns: the delta, in any case.
-    lww_map assign(const Replica& r, Timestamp timestamp, Key key, Value v) {
+    /// Replaces the value of a key. Returns: the delta.
+    ///
+    /// The timestamp is `now`, or the successor of the key's last assignment or remove if that is later.
+    lww_map assign(const Replica& r, wall_time now, Key key, Value v)
+        requires detail::hybrid<Timestamp>
+    {
+        return write_next(row{std::move(key), detail::timestamp_of(now), r, std::move(v)});
+    }
+
+    /// Removes a key, with a timestamp as `assign` chooses it. Returns: the delta.
+    lww_map remove(const Replica& r, wall_time now, Key key)
+        requires detail::hybrid<Timestamp>
+    {
+        return write_next(row{std::move(key), detail::timestamp_of(now), r, std::nullopt});
+    }
+
+    /// A given timestamp may lose against the value that the caller has just read, so that call has its own name.
+    // clang-format off: compilers quote these lines in their errors
+    lww_map assign(const Replica&, Timestamp, Key, Value) = delete;  // Pass the wall time, or call assign_at to keep a given timestamp.
+    /// The same holds for a remove.
+    lww_map remove(const Replica&, Timestamp, Key) = delete;  // Pass the wall time, or call remove_at to keep a given timestamp.
+    // clang-format on
+
+    /// Assigns a value under a given timestamp, unless the key has a later change. Returns: the delta, in any case.
+    lww_map assign_at(const Replica& r, Timestamp timestamp, Key key, Value v) {
         return write(row{std::move(key), std::move(timestamp), r, std::move(v)});
     }
 
-    /// Removes a key, unless it has a later assignment. Returns: the delta, in any case.
-    lww_map remove(const Replica& r, Timestamp timestamp, Key key) {
+    /// Removes a key under a given timestamp, unless it has a later change. Returns: the delta, in any case.
+    lww_map remove_at(const Replica& r, Timestamp timestamp, Key key) {
         return write(row{std::move(key), std::move(timestamp), r, std::nullopt});
     }
 
-    /// Returns a timestamp with which a change replaces the key's last assignment or remove: `now`, unless a clock
-    /// that was ahead has written. For hybrid and integer timestamps. The largest one cannot be replaced.
+    /// Returns a timestamp with which `assign_at` or `remove_at` replaces the key's last change: `now`, or the successor
+    /// of that change. For hybrid and integer timestamps.
     [[nodiscard]] Timestamp next_timestamp(const Key& key, Timestamp now) const
         requires detail::countable_timestamp<Timestamp>
     {
@@ -95,18 +119,22 @@ public:
 
     /// Returns a copy of the value of a key, or `fallback` if the key has none.
     [[nodiscard]] Value value_or(const Key& key, Value fallback) const {
-        if (const Value* const found = find(key)) return *found;
+        if (const Value* const found = get_if(key)) return *found;
         return fallback;
     }
 
     /// Returns a pointer to the value of a key, or null. It is valid until the map changes or ends.
-    [[nodiscard]] const Value* find(const Key& key) const {
+    [[nodiscard]] const Value* get_if(const Key& key) const& {
         const held_row* const found = rows_.find(key);
         return found != nullptr ? value_of(*found) : nullptr;
     }
+    /// A pointer into a temporary would dangle.
+    // clang-format off: compilers quote this line in their error
+    const Value* get_if(const Key&) const&& = delete;  // Call value_or(key, fallback), or give the map a name.
+    // clang-format on
 
     /// Returns whether a key has a value.
-    [[nodiscard]] bool contains(const Key& key) const { return find(key) != nullptr; }
+    [[nodiscard]] bool contains(const Key& key) const { return get_if(key) != nullptr; }
 
     /// Returns the number of keys that have a value. Complexity: constant.
     [[nodiscard]] std::size_t size() const noexcept { return alive_; }
@@ -134,7 +162,8 @@ public:
     /// Forgets removes that were made before a time.
     ///
     /// Requires: every replica has seen them, and all assignments before them. Otherwise an older assignment that
-    /// still arrives brings its key back.
+    /// still arrives brings its key back. `t` is not ahead of this replica's clock, or its next assignment to such a key
+    /// loses against the remove at a peer that still has it.
     void forget_removes_before(const Timestamp& t) {
         rows_.erase_if([&t](const held_row& x) {
             return value_of(x) == nullptr &&
@@ -236,8 +265,13 @@ private:
     /// Takes an assignment, unless the key has a later one. If a copy throws, nothing changes.
     template <class Row>
     void put(Row&& x) {
-        const std::size_t count = count_of(x);
         held_row* const before = rows_.find(key_of()(x));
+        put(std::forward<Row>(x), before);
+    }
+    /// The same, where `before` is the row of its key, or null.
+    template <class Row>
+    void put(Row&& x, held_row* before) {
+        const std::size_t count = count_of(x);
         if (!is_news(x, before)) return;
         if (before == nullptr) {
             rows_.insert(held_row(std::forward<Row>(x)));
@@ -282,11 +316,23 @@ private:
         }
     }
 
-    lww_map write(held_row&& x) {
+    /// Writes a row, after raising its timestamp above that of its key.
+    lww_map write_next(row&& x) {
+        held_row* const before = rows_.find(x.key);
+        if (before != nullptr)
+            x.timestamp = detail::next_timestamp(&detail::value_in(*before).timestamp, x.timestamp);
+        return write(std::move(x), before);
+    }
+    lww_map write(row&& x) {
+        held_row* const before = rows_.find(x.key);
+        return write(std::move(x), before);
+    }
+    lww_map write(held_row&& x, held_row* before) {
         lww_map delta;
         delta.alive_ += count_of(x);
         delta.rows_.append(std::move(x));
-        merge(delta);
+        this->record_merge(delta);
+        put(delta.rows_.front(), before);
         return delta;
     }
 

@@ -5,18 +5,18 @@
 // decided by the larger replica, then by the larger value. So all replicas decide alike.
 //
 //   crdt::lww_register<std::string> name;
-//   name.assign(me, *clock.now(), "Ann");                      // a hybrid_logical_clock's timestamps
+//   name.assign(me, std::chrono::system_clock::now(), "Ann");
 //   std::cout << name.value_or("nobody");
 //
-// Loses, without a notice: all concurrent assignments but one. If clocks disagree, a later assignment may also lose
-// against an earlier one of a replica whose clock is ahead. If that matters, take mv_register, which keeps them. The
-// timestamps of a hybrid clock are never behind a value that was read. Any other totally ordered type will do, such
-// as a Lamport timestamp or a sequence number of your own. A partially ordered timestamp, such as a vector_clock, does
+// An assignment beats the one that its register holds, whatever the clocks say. Of concurrent assignments all but one
+// are lost without a notice. If that matters, take mv_register, which keeps them.
+//
+// `assign_at` takes a timestamp as it is, to import or replay writes. Any totally ordered type will do there, such as
+// a Lamport timestamp or a sequence number of your own. A partially ordered timestamp, such as a vector_clock, does
 // not compile. What has a NaN loses against all else, as a timestamp and in a tie of values.
 // Source: Shapiro et al., INRIA RR-7506, 2011, section 3.2.1.
 
 #include <concepts>
-#include <cstddef>
 #include <optional>
 #include <tuple>
 #include <type_traits>
@@ -24,6 +24,7 @@
 
 #include <coterie/causality/hybrid_timestamp.hpp>
 #include <coterie/causality/replica_id.hpp>
+#include <coterie/core/clock.hpp>
 #include <coterie/core/detail/boxed.hpp>
 #include <coterie/core/detail/printer.hpp>
 #include <coterie/core/detail/same_value.hpp>
@@ -50,36 +51,69 @@ public:
     /// The number of the type in an envelope.
     static constexpr wire_type type_on_wire = wire_type::lww_register;
 
-    /// Assigns a value, unless there is a later assignment. Returns: the delta, in any case.
-    lww_register assign(const Replica& r, Timestamp timestamp, T v) {
+    /// Replaces the value. Returns: the delta.
+    ///
+    /// The timestamp is `now`, or the successor of the register's own if that is later. Only the largest timestamp has no
+    /// successor, and only `assign_at` can store that.
+    lww_register assign(const Replica& r, wall_time now, T v)
+        requires detail::hybrid<Timestamp>
+    {
+        return assign_at(r, next_timestamp(detail::timestamp_of(now)), std::move(v));
+    }
+    /// A given timestamp may lose against the value that the caller has just read, so that call has its own name.
+    // clang-format off: compilers quote this line in their error
+    lww_register assign(const Replica&, Timestamp, T) = delete;  // Pass the wall time, or call assign_at to keep a given timestamp.
+    // clang-format on
+
+    /// Assigns a value under a given timestamp, unless there is a later assignment. Returns: the delta, in any case.
+    lww_register assign_at(const Replica& r, Timestamp timestamp, T v) {
         lww_register delta;
         delta.last_ = last_type(std::in_place, std::move(timestamp), r, std::move(v));
         merge(delta);
         return delta;
     }
 
-    /// Returns a timestamp with which an assignment replaces this one: `now`, unless a clock that was ahead has
-    /// written. For hybrid and integer timestamps. The largest one cannot be replaced.
+    /// Returns a timestamp with which `assign_at` replaces the value: `now`, or the successor of the register's own.
+    /// For hybrid and integer timestamps.
     [[nodiscard]] Timestamp next_timestamp(Timestamp now) const noexcept
         requires detail::countable_timestamp<Timestamp>
     {
-        return detail::next_timestamp(timestamp(), now);
+        return detail::next_timestamp(has_value() ? &held_timestamp() : nullptr, now);
     }
 
     /// Returns a copy of the value, or `fallback` before the first assignment. The first assignment wins over none,
     /// whatever its timestamp is.
     [[nodiscard]] T value_or(T fallback) const {
-        if (const T* const found = value()) return *found;
+        if (has_value()) return held_value();
         return fallback;
     }
+    /// A register may have no value.
+    // clang-format off: compilers quote this line in their error
+    const T* value() const = delete;  // Call value_or(fallback), or get_if() for a pointer.
+    // clang-format on
 
-    /// Returns a pointer to the value, or null before the first assignment. As a bool it says only whether there is a
-    /// value, so prefer `value_or`. This pointer and the next two are valid until the register changes or ends.
-    [[nodiscard]] const T* value() const noexcept { return part<2>(); }
-    /// Returns the timestamp of the assignment, or null.
-    [[nodiscard]] const Timestamp* timestamp() const noexcept { return part<0>(); }
-    /// Returns the replica that made the assignment, or null.
-    [[nodiscard]] const Replica* writer() const noexcept { return part<1>(); }
+    /// Returns whether there was an assignment.
+    [[nodiscard]] constexpr bool has_value() const noexcept { return last_.has_value(); }
+
+    /// Returns a pointer to the value, or null before the first assignment. It is valid until the register changes or ends.
+    [[nodiscard]] const T* get_if() const& noexcept {
+        return has_value() ? &held_value() : nullptr;
+    }
+    /// A pointer into a temporary would dangle.
+    // clang-format off: compilers quote this line in their error
+    const T* get_if() const&& = delete;  // Call value_or(fallback), or give the register a name.
+    // clang-format on
+
+    /// Returns the timestamp of the assignment, if there was one.
+    [[nodiscard]] std::optional<Timestamp> assigned_at() const {
+        if (!has_value()) return std::nullopt;
+        return held_timestamp();
+    }
+    /// Returns the replica that made the assignment, if there was one.
+    [[nodiscard]] std::optional<Replica> assigned_by() const {
+        if (!has_value()) return std::nullopt;
+        return held_writer();
+    }
 
     /// Takes the later assignment of both states.
     void merge(const lww_register& other) {
@@ -106,8 +140,9 @@ public:
     friend constexpr bool operator==(const lww_register& a, const lww_register& b) {
         if (!a.last_.has_value() || !b.last_.has_value())
             return a.last_.has_value() == b.last_.has_value();
-        return coterie::detail::is_same_value(*a.timestamp(), *b.timestamp()) &&
-               *a.writer() == *b.writer() && coterie::detail::is_same_value(*a.value(), *b.value());
+        return coterie::detail::is_same_value(a.held_timestamp(), b.held_timestamp()) &&
+               a.held_writer() == b.held_writer() &&
+               coterie::detail::is_same_value(a.held_value(), b.held_value());
     }
 
 private:
@@ -116,22 +151,22 @@ private:
     using assignment = std::tuple<Timestamp, Replica, T>;
     using last_type = coterie::detail::held_or_none<assignment>;
 
-    template <std::size_t I>
-    [[nodiscard]] constexpr const std::tuple_element_t<I, assignment>* part() const noexcept {
-        return last_.has_value() ? &std::get<I>(*last_) : nullptr;
-    }
+    /// These require a value.
+    [[nodiscard]] constexpr const Timestamp& held_timestamp() const { return std::get<0>(*last_); }
+    [[nodiscard]] constexpr const Replica& held_writer() const { return std::get<1>(*last_); }
+    [[nodiscard]] constexpr const T& held_value() const { return std::get<2>(*last_); }
 
     [[nodiscard]] bool is_before(const lww_register& other) const {
         if (!last_.has_value() || !other.last_.has_value()) return other.last_.has_value();
-        if (!coterie::detail::is_same_value(*timestamp(), *other.timestamp()))
-            return coterie::detail::is_less_value(*timestamp(), *other.timestamp());
+        if (!coterie::detail::is_same_value(held_timestamp(), other.held_timestamp()))
+            return coterie::detail::is_less_value(held_timestamp(), other.held_timestamp());
         return loses_at_same_time(other);
     }
     // Without these rare cases, a merge is small enough to be inlined.
     [[gnu::noinline]] void take_first(const lww_register& other) { last_ = last_type(other.last_); }
     [[nodiscard, gnu::noinline]] bool loses_at_same_time(const lww_register& other) const {
-        if (!(*writer() == *other.writer())) return *writer() < *other.writer();
-        return detail::loses_tie(*value(), *other.value());
+        if (!(held_writer() == other.held_writer())) return held_writer() < other.held_writer();
+        return detail::loses_tie(held_value(), other.held_value());
     }
 
     last_type last_;

@@ -4,7 +4,7 @@
 // A map of replicated values. A remove takes away what its replica has seen of the value. A concurrent change to the
 // value survives, and the key with it. Values may be or_maps too.
 //
-//   crdt::or_map<std::string, crdt::pn_counter<>> cart;
+//   crdt::or_map<std::string, crdt::or_counter<>> cart;
 //   auto delta = cart.increment(me, "apples", 3);     // `update` changes a value of any type
 //   cart.remove(me, "pears");
 //   if (const auto apples = cart.find("apples")) ...
@@ -14,20 +14,19 @@
 // share the causal context of the map, so a removed key leaves nothing behind.
 //
 // If a remove does not know of an update, this survives:
-//   values over dots (or_set, mv_register, the flags, rw_set, or_map)   that one change;
+//   values over dots (or_counter, or_set, mv_register, the flags, rw_set, or_map)   that one change;
 //   g_counter, pn_counter                  all that the updating replica had counted; what others had counted goes;
 //   other lattices (registers by time, g_set ...)   the whole value, as the updating replica had it.
 //
-// For counters this means: what each replica has counted is its share, under the event of its last update. One
-// replica puts 3 apples into a cart. Another one sees them and adds 1. Meanwhile the first one removes the line, and
-// then adds 2. After a merge there are 3 apples, and the 3 removed ones do not come back. To tell each increment
-// apart would take an entry for each increment for ever.
+// A g_counter or pn_counter keeps one share for each replica, under the event of its last update. One replica counts
+// 2, and then 1 while another removes the key: the count is 3. So their remove has a name that says so.
 //
 // A bounded_counter can be a value, but cannot be removed: the same quota could be spent twice.
 // Source: Almeida, Shoker and Baquero, "Delta State Replicated Data Types", arXiv:1603.01529, section 7.4.
 
 #include <concepts>
 #include <cstddef>
+#include <limits>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -53,6 +52,7 @@
 #include <coterie/crdt/detail/total_order.hpp>
 #include <coterie/crdt/error.hpp>
 #include <coterie/crdt/lattice.hpp>
+#include <coterie/crdt/or_counter.hpp>
 #include <coterie/crdt/pn_counter.hpp>
 #include <coterie/crdt/wire_type.hpp>
 
@@ -62,6 +62,12 @@ namespace detail {
 
 template <class Value, replica_name Replica>
 struct store_for;
+
+/// The type of the values of a map, through all maps in it.
+template <class Value>
+struct innermost {
+    using type = Value;
+};
 
 }  // namespace detail
 
@@ -80,6 +86,7 @@ class or_map
           detail::keyed_stores<Key, typename detail::store_for<Value, Replica>::type, Replica>,
           Replica> {
     static_assert(detail::check_sorted_key<Key>());
+    static constexpr bool has_shares = detail::shareable<typename detail::innermost<Value>::type>;
     struct cursor;
 
 public:
@@ -129,80 +136,91 @@ public:
 
     /// Adds to the counter of a key, as an `update` with `counter.increment(r, amount)` does. Returns: the same delta.
     ///
-    /// Errors: those of that update. Complexity: logarithmic in the keys, and in the replicas that have counted under the
-    /// key. Like `update`, it is linear in these for the first count of `r`, near an overflow, and while the key has
-    /// counts that 0.1.0 or a replicator of 0.3.0 has stored.
+    /// Errors: those of that update. Complexity: logarithmic. For a g_counter or pn_counter it is linear in the replicas
+    /// that have counted under the key, like `update`, for the first count of `r`, near an overflow, and while the key
+    /// has counts that 0.1.0 or a replicator of 0.3.0 has stored.
     [[nodiscard]] expected<or_map, crdt_errc> increment(const Replica& r, const Key& key,
                                                         detail::amount amount = 1)
-        requires detail::shareable<Value>
+        requires detail::shareable<Value> || std::same_as<Value, or_counter<Replica>>
     {
         expected<or_map, crdt_errc> delta;
-        if (!add_to_share(r, key, amount, amount.is_negative(), *delta))
-            delta = update(r, key, [&](Value& counter) { return counter.increment(r, amount); });
+        if constexpr (detail::shareable<Value>) {
+            if (add_to_share(r, key, amount, amount.is_negative(), *delta)) return delta;
+        }
+        delta = update(r, key, [&](Value& counter) { return counter.increment(r, amount); });
         return delta;
     }
 
-    /// Subtracts from the pn_counter of a key, in the same way.
+    /// Subtracts from the pn_counter or or_counter of a key, in the same way.
     [[nodiscard]] expected<or_map, crdt_errc> decrement(const Replica& r, const Key& key,
                                                         detail::amount amount = 1)
-        requires std::same_as<Value, pn_counter<Replica>>
+        requires std::same_as<Value, pn_counter<Replica>> ||
+                 std::same_as<Value, or_counter<Replica>>
     {
         expected<or_map, crdt_errc> delta;
-        if (!add_to_share(r, key, amount, !amount.is_negative(), *delta))
-            delta = update(r, key, [&](Value& counter) { return counter.decrement(r, amount); });
+        if constexpr (detail::shareable<Value>) {
+            if (add_to_share(r, key, amount, !amount.is_negative(), *delta)) return delta;
+        }
+        delta = update(r, key, [&](Value& counter) { return counter.decrement(r, amount); });
         return delta;
     }
 
     /// Removes a key, with all that was seen of its value here. Returns: the delta.
     or_map remove(const Replica& /*r*/, const Key& key) {
-        or_map delta;
-        if (!may_remove()) return delta;
-        if (const auto* const store = this->state_.store().find(key)) {
-            delta.state_.context = this->dots_of(*store);
-        }
-        auto rows = this->state_.store().take(key);
-        if (auto* const log = this->log()) {
-            typename rows_type::taken_type taken;
-            taken.add_taken(this->state_.store(), std::move(rows));
-            log->keep(std::move(taken));
-        }
-        return delta;
+        static_assert(!has_shares,
+                      "an update that races with this remove brings the count of a g_counter or "
+                      "pn_counter back: make the value an or_counter, or call "
+                      "remove_unless_concurrently_updated");
+        return take_key(key);
     }
 
     /// Removes all keys that were seen here. Returns: the delta.
     or_map clear(const Replica& /*r*/) {
-        or_map delta;
-        if (!may_remove()) return delta;
-        delta.state_.context = this->dots_of(this->state_.store());
-        this->take_all();
-        return delta;
+        static_assert(!has_shares,
+                      "an update that races with this clear brings the count of a g_counter or "
+                      "pn_counter back: make the value an or_counter, or call "
+                      "clear_unless_concurrently_updated");
+        return take_keys();
+    }
+
+    /// Removes a key from a map of g_counters or pn_counters, or of maps of these. Returns: the delta.
+    ///
+    /// A concurrent update of a counter brings back all that its replica has counted there.
+    or_map remove_unless_concurrently_updated(const Replica& /*r*/, const Key& key)
+        requires has_shares
+    {
+        return take_key(key);
+    }
+
+    /// Removes all keys that were seen here, in the same way.
+    or_map clear_unless_concurrently_updated(const Replica& /*r*/)
+        requires has_shares
+    {
+        return take_keys();
     }
 
     /// Returns the value of a key as it is now, or nothing. Later changes of either do not affect the other.
     ///
+    /// The result is a `std::optional<Value>`, through a derived class with which `find(key)->increment(me)` does not
+    /// compile. A pointer or an iterator into it is valid only while that copy lives.
     /// A value over dots has the causal context of the map. So merge it only with values of the same key.
     /// Complexity: it shares that context with this map, and a set or map also its elements. They are copied only if
     /// either of the two changes them while both exist. A g_set, two_phase_set or lww_map with concurrent updates
     /// is merged on each call, until the key's next update.
-    [[nodiscard]] std::optional<Value> find(const Key& key) const {
-        return find_as<std::optional<Value>>(key);
-    }
-    /// Returns the same in a class derived from `std::optional<Value>`, with which `find(key)->increment(me)` does not compile.
-    ///
-    /// That is not caught for a const map, for `find_or_default(key).increment(me)`, for a type of your own, or for the
-    /// fields of a struct. A pointer or an iterator into the result is valid only while that copy lives.
-    [[nodiscard]] auto find(const Key& key)
-        requires detail::library_crdt<Value>
-    {
-        return find_as<detail::found_value<Value>>(key);
+    [[nodiscard]] detail::found_value<Value> find(const Key& key) const {
+        const auto* const entry = this->state_.store().find_entry(key);
+        if (entry == nullptr) return std::nullopt;
+        // During an update, the context of the map is with the lent value.
+        return value_of<detail::found_value<Value>>(*entry, !this->is_away());
     }
 
-    /// Returns the value of a key, or a new value if the key is absent.
+    /// Returns the value of a key, or a new value if the key is absent. It is const, so that a change does not compile.
     ///
     /// A key is absent while its value over dots is empty: a set without elements, a cleared register, or a flag in
     /// its initial state. Complexity: that of `find`.
-    [[nodiscard]] Value find_or_default(const Key& key) const {
-        if (std::optional<Value> found = find(key)) return *std::move(found);
+    // NOLINTNEXTLINE(readability-const-return-type)
+    [[nodiscard]] const Value find_or_default(const Key& key) const {
+        if (auto found = find(key)) return std::move(*found);
         Value empty;
         if constexpr (detail::causal<Value>) {
             // With the context, a change of this value takes new events, and a merge honours the removes.
@@ -251,6 +269,29 @@ private:
         return !this->loan().refuses_change();
     }
 
+    or_map take_key(const Key& key) {
+        or_map delta;
+        if (!may_remove()) return delta;
+        if (const auto* const store = this->state_.store().find(key)) {
+            delta.state_.context = this->dots_of(*store);
+        }
+        auto rows = this->state_.store().take(key);
+        if (auto* const log = this->log()) {
+            typename rows_type::taken_type taken;
+            taken.add_taken(this->state_.store(), std::move(rows));
+            log->keep(std::move(taken));
+        }
+        return delta;
+    }
+
+    or_map take_keys() {
+        or_map delta;
+        if (!may_remove()) return delta;
+        delta.state_.context = this->dots_of(this->state_.store());
+        this->take_all();
+        return delta;
+    }
+
     using value_store = detail::store_for<Value, Replica>::type;
     using rows_type = detail::keyed_stores<Key, value_store, Replica>;
 
@@ -258,20 +299,12 @@ private:
         const or_map* map;
         decltype(std::declval<const rows_type&>().entries().begin()) at;
 
-        [[nodiscard]] std::pair<const Key&, Value> get() const {
+        [[nodiscard]] std::pair<const Key&, const Value> get() const {
             return {rows_type::key_in(**at), *map->value_of(**at, false)};
         }
         void next() { ++at; }
         bool operator==(const cursor&) const = default;
     };
-
-    template <class Optional>
-    [[nodiscard]] Optional find_as(const Key& key) const {
-        const auto* const entry = this->state_.store().find_entry(key);
-        if (entry == nullptr) return std::nullopt;
-        // During an update, the context of the map is with the lent value.
-        return value_of<Optional>(*entry, !this->is_away());
-    }
 
     /// Builds the value inside the optional, because the move of a counter copies its inline arrays.
     template <class Optional = std::optional<Value>>
@@ -385,11 +418,6 @@ struct store_for<Value, Replica> {
     using type = count_shares<Value, Replica>;
 };
 
-/// The type of the values of a map, through all maps in it.
-template <class Value>
-struct innermost {
-    using type = Value;
-};
 template <class Key, class Value, class Replica>
 struct innermost<or_map<Key, Value, Replica>> : innermost<Value> {};
 
@@ -505,7 +533,8 @@ bool or_map<Key, Value, Replica>::add_to_share(const Replica& r, const Key& key,
     if (found == nullptr) return false;
     value_store& shares = rows_type::edit(*found);
     const auto* const own = shares.entries().only_share_of(r);
-    if (own == nullptr || !shares.entries().has_room_for(amount.magnitude())) return false;
+    constexpr int bits = std::numeric_limits<decltype(Value().value())>::digits;
+    if (own == nullptr || !shares.entries().has_room_for(amount.magnitude(), bits)) return false;
     const auto event = this->next_event(r);
     if (!event.has_value()) return false;
 

@@ -52,11 +52,11 @@ public:
 
     /// Adds a number of any arithmetic type. A negative one counts as a decrement. Returns: the delta.
     ///
-    /// Errors: invalid_amount if it is not whole; counter_overflow if all increments together, or all decrements, do
-    /// not fit 64 bits.
+    /// Errors: invalid_amount if it is not whole; counter_overflow if it would move the value out of the range of
+    /// std::int64_t, or further out, or if all increments together, or all decrements, would not fit 64 bits.
     [[nodiscard]] expected<pn_counter, crdt_errc> increment(const Replica& r,
                                                             detail::amount amount = 1) {
-        return count(amount.is_negative() ? &pn_counter::down_ : &pn_counter::up_, r, amount);
+        return count(r, amount, amount.is_negative());
     }
 
     /// Subtracts a number of any arithmetic type. A negative one counts as an increment. Returns: the delta.
@@ -64,11 +64,11 @@ public:
     /// Errors: as increment.
     [[nodiscard]] expected<pn_counter, crdt_errc> decrement(const Replica& r,
                                                             detail::amount amount = 1) {
-        return count(amount.is_negative() ? &pn_counter::up_ : &pn_counter::down_, r, amount);
+        return count(r, amount, !amount.is_negative());
     }
 
-    /// Returns all increments less all decrements. If the result does not fit the type, returns the nearest number
-    /// that does.
+    /// Returns all increments less all decrements. If merges have taken that out of the type's range, returns
+    /// the nearest number in it.
     [[nodiscard]] std::int64_t value() const noexcept { return difference(up_.sum(), down_.sum()); }
 
     /// Returns the increments of one replica less its decrements, or the nearest number that fits.
@@ -131,15 +131,29 @@ private:
         bool operator==(const cursor&) const = default;
     };
 
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] expected<pn_counter, crdt_errc> count(
-        g_counter<Replica> pn_counter::* side, const Replica& r, detail::amount amount) {
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] expected<pn_counter, crdt_errc> count(const Replica& r,
+                                                                           detail::amount amount,
+                                                                           bool is_down) {
+        const auto side = is_down ? &pn_counter::down_ : &pn_counter::up_;
+        const std::uint64_t n = amount.magnitude();
+        // The sum of two numbers below 2^62 is in range, whatever the other side has counted.
+        const bool is_small = ((this->*side).bound_ | n) >> 62 == 0;
         expected<pn_counter, crdt_errc> delta;
         if (!amount.is_exact()) {
             delta = unexpected(crdt_errc::invalid_amount);
-        } else if (!(this->*side).count(r, amount.magnitude(), (*delta).*side)) {
+        } else if ((!is_small && overflows_by(n, is_down)) ||
+                   !(this->*side).count(r, n, (*delta).*side)) {
             delta = unexpected(crdt_errc::counter_overflow);
         }
         return delta;
+    }
+
+    /// Also tightens the bounds, which merges raise, so that the next update need not ask.
+    [[nodiscard, gnu::noinline]] bool overflows_by(std::uint64_t n, bool is_down) noexcept {
+        const detail::signed_sum sum{up_.sum(), down_.sum()};
+        up_.bound_ = sum.up.saturated();
+        down_.bound_ = sum.down.saturated();
+        return sum.overflows_by(n, is_down);
     }
 
     g_counter<Replica> up_;

@@ -37,6 +37,7 @@ enum class wire_type : std::uint8_t {
     lww_map = 14,
     or_map = 15,
     fields = 16,  ///< a struct with COTERIE_CRDT_FIELDS
+    or_counter = 17,
 };
 
 /// The wire type of a CRDT of your own: a number from 128 to 255.
@@ -51,7 +52,7 @@ namespace detail {
 
 /// Whether a number belongs to a type of coterie's or to a user. The last enumerator is the bound.
 constexpr bool is_assigned(wire_type t) noexcept {
-    return (t >= wire_type::g_counter && t <= wire_type::fields) || t >= user_wire_type<128>;
+    return (t >= wire_type::g_counter && t <= wire_type::or_counter) || t >= user_wire_type<128>;
 }
 
 /// Whether the template arguments of a type say what it holds. Those of a user's struct may mean anything.

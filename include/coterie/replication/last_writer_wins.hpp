@@ -30,32 +30,41 @@ public:
 
     /// Returns a copy of the value, or `fallback` if there is none.
     [[nodiscard]] T value_or(T fallback) const {
-        if (const T* const found = value()) return *found;
+        if (const T* const found = get_if()) return *found;
         return fallback;
     }
+    /// A key may have no value.
+    // clang-format off: compilers quote this line in their error
+    const T* value() const = delete;  // Call value_or(fallback), or get_if() for a pointer.
+    // clang-format on
 
-    /// Returns a pointer to the value, or null if there is none.
-    [[nodiscard]] const T* value() const noexcept {
-        const std::optional<T>* const last = last_.value();
+    /// Returns whether the key was written, and not deleted since.
+    [[nodiscard]] bool has_value() const noexcept { return get_if() != nullptr; }
+
+    /// Returns a pointer to the value, or null if there is none. It is valid until this object changes or ends.
+    [[nodiscard]] const T* get_if() const& noexcept {
+        const std::optional<T>* const last = last_.get_if();
         return last != nullptr && last->has_value() ? &**last : nullptr;
     }
+    /// A pointer into a temporary would dangle.
+    // clang-format off: compilers quote this line in their error
+    const T* get_if() const&& = delete;  // Call value_or(fallback), or give the result a name.
+    // clang-format on
 
     /// As `replicated_value` asks.
     std::optional<last_writer_wins> apply(const update& u, const write_stamp& s) {
         last_writer_wins delta;
-        delta.last_ = last_.assign(s.writer, s.time, u);
+        delta.last_ = last_.assign_at(s.writer, s.time, u);
         return delta;
     }
     void merge(const last_writer_wins& other) { last_.merge(other.last_); }
-    [[nodiscard]] bool is_deleted() const noexcept {
-        return last_.value() != nullptr && !last_.value()->has_value();
-    }
+    [[nodiscard]] bool is_deleted() const noexcept { return last_.has_value() && !has_value(); }
     [[nodiscard]] causality::hybrid_timestamp changed() const noexcept {
-        return last_.timestamp() != nullptr ? *last_.timestamp() : causality::hybrid_timestamp();
+        return last_.assigned_at().value_or(causality::hybrid_timestamp());
     }
     /// The same. No two writes have the same stamp, so its hash is enough.
     [[nodiscard]] std::uint64_t fingerprint(const hash_key& key) const noexcept {
-        return last_.value() == nullptr ? 0 : hash_of(key, *last_.timestamp(), *last_.writer());
+        return last_.has_value() ? hash_of(key, *last_.assigned_at(), *last_.assigned_by()) : 0;
     }
 
     friend bool operator<=(const last_writer_wins& a, const last_writer_wins& b) {

@@ -65,7 +65,7 @@ public:
     std::optional<lattice_value> apply(const update& u, const write_stamp& s) {
         lattice_value delta;
         auto made = u(state_, s.writer);
-        if constexpr (requires { made.has_value(); }) {
+        if constexpr (requires { made.has_value(), *made; }) {
             if (!made.has_value()) return std::nullopt;
             delta.state_ = *std::move(made);
         } else {

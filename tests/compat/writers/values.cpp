@@ -49,6 +49,8 @@
 #include <coterie/retry/sequence_window.hpp>
 
 #include "../../core/bytes.hpp"
+#include "../../crdt/remove_key.hpp"
+#include "../crdt_calls.hpp"
 #include "../value_text.hpp"
 
 using namespace coterie;
@@ -221,7 +223,7 @@ private:
         const K k = sample_key<K>(below(3));
         // Only 6e15778 can remove a bounded_counter.
         if constexpr (!requires { requires !crdt::or_map<K, V, R>::is_removable; }) {
-            if (below(7) == 0) return s.remove(r, k);
+            if (below(7) == 0) return test::remove_key(s, r, k);
         }
         return s.update(r, k, [&](V& value) { return change(value, replica); });
     }
@@ -259,10 +261,10 @@ private:
                 if (is_removal) return s.remove(k);
             }
             return s.add(text());
-        } else if constexpr (requires { s.assign(r, stamp, k, k); }) {
-            return is_removal ? s.remove(r, stamp, k) : s.assign(r, stamp, k, text());
-        } else if constexpr (requires { s.assign(r, stamp, k); }) {
-            return s.assign(r, stamp, text());
+        } else if constexpr (S::type_on_wire == crdt::wire_type::lww_map) {
+            return is_removal ? remove_at(s, r, stamp, k) : assign_at(s, r, stamp, k, text());
+        } else if constexpr (S::type_on_wire == crdt::wire_type::lww_register) {
+            return assign_at(s, r, stamp, text());
         } else if constexpr (requires { s.assign(r, k); }) {
             return s.assign(r, text());
         } else {

@@ -34,8 +34,8 @@ struct lww_map_case {
     }
     static state apply(state& s, std::uint64_t, const op& o) {
         const auto& [timestamp, writer, v] = o.write;
-        if (v) return s.assign({writer, 0}, timestamp, o.key, *v);
-        return s.remove({writer, 0}, timestamp, o.key);
+        if (v) return s.assign_at({writer, 0}, timestamp, o.key, *v);
+        return s.remove_at({writer, 0}, timestamp, o.key);
     }
     static std::string read(const state& s) {
         std::string text;
@@ -43,7 +43,7 @@ struct lww_map_case {
         s.for_each([&](const std::string& key, const std::string& v) {
             text += key + "=" + v + ";";
             ++size;
-            REQUIRE(*s.find(key) == v);
+            REQUIRE(*s.get_if(key) == v);
         });
         REQUIRE(s.size() == size);
         return text;

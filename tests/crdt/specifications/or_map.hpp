@@ -16,10 +16,12 @@
 #include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/g_counter.hpp>
+#include <coterie/crdt/or_counter.hpp>
 #include <coterie/crdt/or_map.hpp>
 #include <coterie/crdt/or_set.hpp>
 #include <coterie/crdt/pn_counter.hpp>
 
+#include "crdt/remove_key.hpp"
 #include "crdt/replicas.hpp"
 #include "support/catch.hpp"
 
@@ -207,6 +209,9 @@ inline auto count_by(crdt::pn_counter<>& c, const replica_id& me, std::int64_t n
     return n < 0 ? c.decrement(me, static_cast<std::uint64_t>(-n))
                  : c.increment(me, static_cast<std::uint64_t>(n));
 }
+inline auto count_by(crdt::or_counter<>& c, const replica_id& me, std::int64_t n) {
+    return c.increment(me, n);
+}
 /// How much a change adds to it.
 inline std::int64_t amount_of(const crdt::g_counter<>&, std::int64_t n) { return n < 0 ? -n : n; }
 inline std::int64_t amount_of(const crdt::pn_counter<>&, std::int64_t n) { return n; }
@@ -220,8 +225,8 @@ struct counters_in_a_map<crdt::or_map<std::uint32_t, Counter>> {
             case count_op::count:
                 return s.update(me, o.outer, [&](Counter& c) { return count_by(c, me, o.n); })
                     .value();
-            case count_op::clear: return s.clear(me);
-            default: return s.remove(me, o.outer);
+            case count_op::clear: return clear_keys(s, me);
+            default: return remove_key(s, me, o.outer);
         }
     }
     /// Which counter an operation is about.
@@ -255,11 +260,12 @@ struct counters_in_a_map<crdt::or_map<std::uint32_t, crdt::or_map<std::uint32_t,
                             })
                     .value();
             case count_op::remove:
-                return s.update(me, o.outer, [&](map& m) { return m.remove(me, o.inner); }).value();
-            case count_op::remove_outer: return s.remove(me, o.outer);
+                return s.update(me, o.outer, [&](map& m) { return remove_key(m, me, o.inner); })
+                    .value();
+            case count_op::remove_outer: return remove_key(s, me, o.outer);
             case count_op::clear: break;
         }
-        return s.clear(me);
+        return clear_keys(s, me);
     }
     static std::string place(const count_op& o) {
         return std::to_string(o.outer) + "." + std::to_string(o.inner);

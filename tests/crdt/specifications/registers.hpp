@@ -26,10 +26,10 @@ struct lww_case {
     }
     // The replica is one of two, whichever state it is done at: equal names happen.
     static state apply(state& s, std::uint64_t, const op& o) {
-        return s.assign({std::get<1>(o), 0}, std::get<0>(o), std::get<2>(o));
+        return s.assign_at({std::get<1>(o), 0}, std::get<0>(o), std::get<2>(o));
     }
     static std::string read(const state& s) {
-        return s.value() ? "'" + *s.value() + "'" : "nothing";
+        return s.has_value() ? "'" + *s.get_if() + "'" : "nothing";
     }
     static std::string specified(const std::vector<const crdt_event<op>*>& seen) {
         const op* last = nullptr;
@@ -47,7 +47,7 @@ struct extreme_case {
     static op any_op(std::mt19937_64& random) { return static_cast<int>(random() % 50) - 25; }
     static state apply(state& s, std::uint64_t, op v) { return s.assign(v); }
     static std::string read(const state& s) {
-        return s.value() ? std::to_string(*s.value()) : "nothing";
+        return s.has_value() ? std::to_string(*s.get_if()) : "nothing";
     }
     static std::string specified(const std::vector<const crdt_event<op>*>& seen) {
         std::set<int> values;

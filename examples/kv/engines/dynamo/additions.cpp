@@ -12,8 +12,8 @@
 
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/wire.hpp>
+#include <coterie/crdt/g_counter.hpp>
 #include <coterie/crdt/or_set.hpp>
-#include <coterie/crdt/pn_counter.hpp>
 
 namespace kv {
 
@@ -64,7 +64,9 @@ const additions& some_additions::operator*() const {
 some_additions::shared& some_additions::encoded() const {
     std::call_once(all_->is_encoded, [this] {
         all_->is_frozen = true;
-        all_->number = coterie::encode(all_->value.number);
+        coterie::writer number(all_->number);
+        encode_to(number, all_->value.number.up);
+        encode_to(number, all_->value.number.down);
         all_->members = coterie::encode(all_->value.members);
         if (all_->members.size() >= registry::least_bytes) registry::instance().add(all_);
     });
@@ -82,7 +84,8 @@ some_additions some_additions::decode(coterie::reader& r) {
     if (r.remaining() >= registry::least_bytes) read.all_ = registry::instance().find(r);
     if (read.empty())
         read.change([&](additions& all) {
-            all.number = r.value<coterie::crdt::pn_counter<>>();
+            all.number.up = r.value<coterie::crdt::g_counter<>>();
+            all.number.down = r.value<coterie::crdt::g_counter<>>();
             all.members = r.value<coterie::crdt::or_set<std::string>>();
         });
     return read;

@@ -15,13 +15,14 @@
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/or_set.hpp>
-#include <coterie/crdt/pn_counter.hpp>
+
+#include "kv/engines/dynamo/wide_counter.hpp"
 
 namespace kv {
 
 /// What was added to a key since its generation began.
 struct additions {
-    coterie::crdt::pn_counter<> number;  ///< to the number that the text is
+    wide_counter number;  ///< to the number that the text is
     coterie::crdt::or_set<std::string> members;
 
     friend bool operator==(const additions&, const additions&) = default;

@@ -17,7 +17,6 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/wire.hpp>
-#include <coterie/crdt/pn_counter.hpp>
 #include <coterie/replication/value.hpp>
 
 #include "kv/engines/dynamo/additions.hpp"
@@ -58,17 +57,7 @@ std::size_t entry::content_bytes() const {
 std::optional<std::int64_t> entry::number() const {
     const auto first = number_of(base_.text);
     if (!first.has_value()) return std::nullopt;
-    const std::int64_t added = added_->number.value();
-    std::int64_t sum = 0;
-    using limits = std::numeric_limits<std::int64_t>;
-    if (added != limits::min() && added != limits::max() &&
-        !__builtin_add_overflow(*first, added, &sum))
-        return sum;
-    // What was added may be more than a number can be, and the sum with the text not.
-    auto all = added_->number;
-    const auto size = static_cast<std::uint64_t>(*first);
-    (void)(*first < 0 ? all.decrement({}, std::uint64_t{0} - size) : all.increment({}, size));
-    return all.value();
+    return added_->number.plus(*first);
 }
 
 std::string entry::text() const {
@@ -95,7 +84,7 @@ std::optional<entry> entry::apply(const update& u, const write_stamp& s) {
     if (u.what == kind::replace) {
         delta.base_ = {.since = s, .text = u.base.text};
         delta.changed_ = s.time;
-        if (u.number != 0) (void)delta.deadline_.assign(s.writer, s.time, u.number);
+        if (u.number != 0) (void)delta.deadline_.assign_at(s.writer, s.time, u.number);
         merge(delta);
         return delta;
     }
@@ -103,8 +92,7 @@ std::optional<entry> entry::apply(const update& u, const write_stamp& s) {
     delta.base_ = u.base;
     delta.deadline_ = u.ends;
     delta.changed_ = u.base.since.time;
-    if (u.ends.timestamp() != nullptr)
-        delta.changed_ = std::max(delta.changed_, *u.ends.timestamp());
+    if (u.ends.has_value()) delta.changed_ = std::max(delta.changed_, *u.ends.assigned_at());
     // A node whose clock is far ahead takes a key to have ended that has not.
     if (needs_state(u) && delta.changed_.word() >> 16 > (s.time.word() >> 16) + 1000)
         return std::nullopt;
@@ -115,7 +103,7 @@ std::optional<entry> entry::apply(const update& u, const write_stamp& s) {
     delta.changed_ = std::max(s.time, after(changed_));
     switch (u.what) {
         case kind::expire:
-            delta.deadline_ = deadline_.assign(s.writer, delta.changed_, u.number);
+            delta.deadline_ = deadline_.assign_at(s.writer, delta.changed_, u.number);
             break;
         case kind::add: {
             const auto n = number();
@@ -123,11 +111,8 @@ std::optional<entry> entry::apply(const update& u, const write_stamp& s) {
             if (!members().empty() || !n.has_value() || __builtin_add_overflow(*n, u.number, &sum))
                 return std::nullopt;
             const auto count = [&](std::int64_t by) {
-                const auto size = static_cast<std::uint64_t>(by);
-                const auto made = added_.change([&](additions& all) {
-                    return by < 0 ? all.number.decrement(s.writer, std::uint64_t{0} - size)
-                                  : all.number.increment(s.writer, size);
-                });
+                const auto made =
+                    added_.change([&](additions& all) { return all.number.add(s.writer, by); });
                 if (!made.has_value()) return false;
                 delta.added_.change([&](additions& all) { all.number.merge(*made); });
                 return true;
@@ -155,9 +140,9 @@ std::optional<entry> entry::apply(const update& u, const write_stamp& s) {
             break;
         case kind::replace: break;
     }
-    if (u.is_new && needs_state(u) && u.ends.timestamp() != nullptr) {
+    if (u.is_new && needs_state(u) && u.ends.has_value()) {
         // That deadline goes, and none that came after it.
-        (void)deadline_.assign(s.writer, after(*u.ends.timestamp()), 0);
+        (void)deadline_.assign_at(s.writer, after(*u.ends.assigned_at()), 0);
         delta.deadline_ = deadline_;
     }
     changed_ = delta.changed_;
@@ -192,9 +177,9 @@ bool entry::is_deleted_before(hybrid_timestamp time) const {
 std::uint64_t entry::fingerprint(const coterie::hash_key& key) const {
     if (changed_ == hybrid_timestamp()) return 0;
     const write_stamp& s = base_.since;
-    const write_stamp ends = deadline_.timestamp() == nullptr
-                                 ? write_stamp()
-                                 : write_stamp{*deadline_.timestamp(), *deadline_.writer()};
+    const write_stamp ends = deadline_.has_value()
+                                 ? write_stamp{*deadline_.assigned_at(), *deadline_.assigned_by()}
+                                 : write_stamp();
     const std::uint64_t stamps = hash_of(key, changed_, s.time, s.writer, ends.time, ends.writer);
     if (added_.empty()) return stamps;
     return added_.fingerprint(key, stamps);
@@ -211,7 +196,7 @@ bool operator<=(const entry& a, const entry& b) {
 /// Whether it is a state that changes lead to.
 bool entry::is_consistent() const {
     if (changed_ < base_.since.time) return false;
-    if (deadline_.timestamp() != nullptr && changed_ < *deadline_.timestamp()) return false;
+    if (deadline_.has_value() && changed_ < *deadline_.assigned_at()) return false;
     if (changed_ == hybrid_timestamp() && !(*this == entry())) return false;
     if (!base_.text.has_value()) return true;
     return members() == set() && (!has_number() || number_of(base_.text).has_value());

@@ -35,10 +35,10 @@
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/lww_register.hpp>
 #include <coterie/crdt/or_set.hpp>
-#include <coterie/crdt/pn_counter.hpp>
 #include <coterie/replication/value.hpp>
 
 #include "kv/engines/dynamo/additions.hpp"
+#include "kv/engines/dynamo/wide_counter.hpp"
 
 namespace kv {
 
@@ -106,9 +106,7 @@ public:
     [[nodiscard]] std::optional<std::int64_t> number() const;
     [[nodiscard]] const set& members() const { return added_->members; }
     /// When it ends, or 0.
-    [[nodiscard]] std::int64_t deadline() const noexcept {
-        return deadline_.value() == nullptr ? 0 : *deadline_.value();
-    }
+    [[nodiscard]] std::int64_t deadline() const noexcept { return deadline_.value_or(0); }
     /// Whether its deadline has passed at a time.
     [[nodiscard]] bool has_ended(std::int64_t now) const noexcept {
         return deadline() != 0 && deadline() <= now;
@@ -143,7 +141,7 @@ private:
         return base_.text.has_value() || has_number() ? entry_type::text : entry_type::none;
     }
     [[nodiscard]] bool has_number() const {
-        return !added_.empty() && added_->number != coterie::crdt::pn_counter<>();
+        return !added_.empty() && added_->number != wide_counter();
     }
     [[nodiscard]] bool is_consistent() const;
 

@@ -19,6 +19,9 @@ namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 template <class Value>
 class rollback {
 public:
+    /// Whether the value has a transaction that another one would disturb. Copies do not disturb each other.
+    [[nodiscard]] static bool is_open_on(const Value& /*value*/) noexcept { return false; }
+
     explicit rollback(Value& value) : value_(&value), before_(value) {}
     rollback(const rollback&) = delete;
     rollback& operator=(const rollback&) = delete;

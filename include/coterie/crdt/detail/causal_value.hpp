@@ -115,11 +115,11 @@ public:
     }
 
     /// Returns all events that this state knows.
-    [[nodiscard]] const context_type& context() const noexcept { return state_.context; }
+    [[nodiscard]] const context_type& context() const& noexcept { return state_.context; }
     /// Returns the events of a temporary as a copy, since a reference would dangle.
     template <class = void>
     // NOLINTNEXTLINE(readability-const-return-type): `auto&` must still bind to the result
-    [[nodiscard]] const context_type context() && {
+    [[nodiscard]] const context_type context() const&& {
         context_type same;
         causality::detail::context_access::share(state_.context, same);
         return same;
@@ -309,6 +309,10 @@ struct causal_access {
     static const auto& whole(const Value& value) noexcept {
         return value.whole();
     }
+    template <class Value>
+    static bool is_lent(const Value& value) noexcept {
+        return value.loan_.is_lent();
+    }
     // clang 16 checks the access of an alias template where it is used, so a class names the type.
     template <class Value>
     struct log_name {
@@ -327,6 +331,10 @@ struct causal_access {
 template <class Value>
 class lending {
 public:
+    [[nodiscard]] static bool is_open_on(const Value& value) noexcept {
+        return causal_access::is_lent(value);
+    }
+
     /// `writer` is the replica that updates a key, if the value is one of a map.
     explicit lending(Value& value, const Value::replica_type* writer = nullptr)
         : value_(&value), log_(writer) {

@@ -100,9 +100,9 @@ public:
         };
         return is_own(first) && !is_own(first + 1) ? &(*this)[first] : nullptr;
     }
-    /// Returns true if no share carries a counter, and `n` surely fits 64 bits beside all shares.
-    [[nodiscard]] bool has_room_for(std::uint64_t n) const noexcept {
-        return std::bit_width(bound_ | n) + std::bit_width(this->size()) <= 64;
+    /// Returns true if no share carries a counter, and the sum of `n` and all shares surely fits so many bits.
+    [[nodiscard]] bool has_room_for(std::uint64_t n, int bits) const noexcept {
+        return std::cmp_less_equal(std::bit_width(bound_ | n) + std::bit_width(this->size()), bits);
     }
 
     void insert(Row&& x) { rows::insert(noted(x)); }

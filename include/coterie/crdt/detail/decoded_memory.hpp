@@ -77,8 +77,8 @@ concept is_one_of = ((Value::type_on_wire == Types) || ...);
 /// A CRDT that has one row for each dot, also as the value of an or_map.
 template <class Value>
 concept has_row_per_dot =
-    is_one_of<Value, wire_type::or_set, wire_type::rw_set, wire_type::mv_register,
-              wire_type::lww_register, wire_type::or_map>;
+    is_one_of<Value, wire_type::or_counter, wire_type::or_set, wire_type::rw_set,
+              wire_type::mv_register, wire_type::lww_register, wire_type::or_map>;
 
 template <class Value>
 struct rows_of {

@@ -112,7 +112,11 @@ public:
     }
 };
 
-/// Values, each under its dot: one or a few of each replica. A regular type. `Rows` is few_rows or sorted_rows.
+/// Whether a kind of rows grows with the updates, and not only with the replicas.
+template <template <class, class> class Rows>
+inline constexpr bool has_row_per_update = false;
+
+/// Values, each under its dot. A regular type. `Rows` is few_rows, sorted_rows, or derived from one of them.
 template <class V, replica_name Replica, template <class, class> class Rows = few_rows>
 class dot_values {
 public:
@@ -125,6 +129,8 @@ public:
             return a.at == b.at && detail::is_same_value(a.value(), b.value());
         }
     };
+
+    static constexpr bool is_shared_by_maps = has_row_per_update<Rows>;
 
     // NOLINTNEXTLINE(modernize-use-equals-default): value-initialisation would zero the inline buffers
     constexpr dot_values() noexcept {}
@@ -335,6 +341,8 @@ public:
             is_inline = size <= values.entries_.capacity();
         if (!is_inline) values.entries_.reserve(r.reservable(size, sizeof(entry)));
         (void)r.count_memory(size, coterie::detail::held_bytes<V>);
+        if constexpr (has_row_per_update<Rows>)
+            (void)r.count_memory(1, values.entries_.spare_bytes(size));
         for (std::size_t i = 0; i < size && r.ok(); ++i) {
             auto replica = r.value<Replica>();
             const dot<Replica> d{std::move(replica), r.varint()};

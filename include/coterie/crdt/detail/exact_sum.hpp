@@ -21,6 +21,11 @@ public:
         high_ += low_ < n ? 1 : 0;
     }
 
+    constexpr void add(const exact_sum& more) noexcept {
+        add(more.low_);
+        high_ += more.high_;
+    }
+
     /// Whether the sum is less than 2^64.
     [[nodiscard]] constexpr bool fits() const noexcept { return high_ == 0; }
 
@@ -54,6 +59,25 @@ public:
 private:
     std::uint64_t high_ = 0;  // before low_: the order is that of the members
     std::uint64_t low_ = 0;
+};
+
+/// The increments and the decrements of a counter whose value is a std::int64_t.
+struct signed_sum {
+    exact_sum up;
+    exact_sum down;
+
+    constexpr void add(std::uint64_t n, bool is_down) noexcept { (is_down ? down : up).add(n); }
+
+    /// The nearest number that the type has.
+    [[nodiscard]] constexpr std::int64_t value() const noexcept { return difference(up, down); }
+
+    /// Whether a step of `n` would take the value out of its range, or further out. Merges may have taken it there.
+    [[nodiscard]] constexpr bool overflows_by(std::uint64_t n, bool is_down) const noexcept {
+        constexpr std::uint64_t half = std::uint64_t{1} << 63;
+        signed_sum after = *this;
+        after.add(n, is_down);
+        return n != 0 && (is_down ? excess(after.down, up) > half : excess(after.up, down) >= half);
+    }
 };
 
 /// The sum of a range of counts.

@@ -1,44 +1,18 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// The result of or_map::find. The `->` of a std::optional yields an lvalue even on a temporary, so a CRDT
-// cannot tell `map.find(key)->increment(me)` from the update of a named copy. This optional can, and refuses it.
-// A read compiles, because `*map.find(key)->value()` is correct.
+// The result of or_map::find. A change of a temporary copy would be lost, as in `map.find(key)->increment(me)`, so a
+// temporary gives only const access. A named copy can be changed.
 
 #include <optional>
 #include <utility>
 
 #include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
-#include <coterie/crdt/lattice.hpp>
-#include <coterie/crdt/wire_type.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
-/// One of the library's CRDTs. A class that only inherits from one is no delta_lattice.
-template <class Value>
-concept library_crdt =
-    requires { requires is_library_template(Value::type_on_wire); } && delta_lattice<Value>;
-
-/// It cannot be called. The compiler prints this name.
-struct changes_only_a_temporary_copy_so_call_or_map_update {};
-
-/// Hides the updates of a CRDT, which would be lost on a temporary.
-template <class Value>
-class temporary : public Value {
-    using lost = changes_only_a_temporary_copy_so_call_or_map_update;
-
-public:
-    explicit temporary(Value&& copy) noexcept : Value(std::move(copy)) {}
-    temporary* operator->() noexcept { return this; }
-
-    static constexpr lost add{}, assign{}, clear{}, decrement{}, disable{}, enable{},
-        forget_removes{}, increment{}, merge{}, remove{}, remove_observed{}, transfer{}, update{};
-
-    [[nodiscard]] decltype(auto) context() { return static_cast<Value&&>(*this).context(); }
-};
-
-/// A std::optional that gives out no reference while it is a temporary.
+/// A std::optional whose value is const while it is a temporary.
 template <class Value>
 class found_value : public std::optional<Value> {
     using base = std::optional<Value>;
@@ -54,10 +28,16 @@ public:
 
     Value* operator->() & noexcept { return base::operator->(); }
     const Value* operator->() const& noexcept { return base::operator->(); }
-    temporary<Value> operator->() && noexcept { return temporary<Value>(std::move(**this)); }
+
+    // NOLINTBEGIN(readability-const-return-type): that refuses a change
     /// A loop over `*map.find(key)` keeps this result alive.
-    Value operator*() && noexcept { return std::move(**this); }
-    Value value() && { return std::move(base::value()); }
+    const Value operator*() && noexcept { return std::move(**this); }
+    const Value value() && { return std::move(base::value()); }
+    template <class Fallback = Value>
+    const Value value_or(Fallback&& fallback) const {
+        return base::value_or(std::forward<Fallback>(fallback));
+    }
+    // NOLINTEND(readability-const-return-type)
 };
 
 // The standard's operators would take a derived optional for a value, and find two empty ones unequal.

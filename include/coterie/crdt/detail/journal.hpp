@@ -140,6 +140,10 @@ private:
 template <class Value>
 class journaling {
 public:
+    [[nodiscard]] static bool is_open_on(const Value& value) noexcept {
+        return value.journal_ != nullptr;
+    }
+
     explicit journaling(Value& value) : value_(&value) { value.journal_ = &journal_; }
     journaling(const journaling&) = delete;
     journaling& operator=(const journaling&) = delete;

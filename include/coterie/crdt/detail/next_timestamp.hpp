@@ -3,17 +3,31 @@
 
 // The timestamp with which a last-writer-wins assignment replaces the one that its replica has seen.
 
+#include <algorithm>
+#include <chrono>
 #include <concepts>
 #include <cstdint>
 #include <limits>
 
 #include <coterie/causality/hybrid_timestamp.hpp>
+#include <coterie/core/clock.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
+/// The timestamp that an update can make of the wall time.
+template <class T>
+concept hybrid = std::same_as<T, causality::hybrid_timestamp>;
+
 /// A timestamp that has a successor.
 template <class T>
-concept countable_timestamp = std::integral<T> || std::same_as<T, causality::hybrid_timestamp>;
+concept countable_timestamp = std::integral<T> || hybrid<T>;
+
+/// Returns the first timestamp of a millisecond. A time before 1970 counts as 1970.
+[[nodiscard]] constexpr causality::hybrid_timestamp timestamp_of(wall_time now) noexcept {
+    const auto time = std::chrono::floor<std::chrono::milliseconds>(std::max(now, wall_time()));
+    return *causality::hybrid_timestamp::compose(time,
+                                                 0);  // A wall_time ends long before 48 bits do.
+}
 
 /// Returns `now`, or the successor of `seen` if that is later. The largest timestamp is its own successor.
 template <countable_timestamp T>

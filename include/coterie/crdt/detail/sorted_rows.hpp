@@ -123,6 +123,12 @@ public:
     /// Makes room for so many rows to be appended, or for the first chunk of them.
     void reserve(std::size_t size) { first_.reserve(size < most_appended ? size : most_appended); }
 
+    /// Returns the most memory that so many appended rows take beyond their own: the room in the last chunk, and the list.
+    [[nodiscard]] static constexpr std::size_t spare_bytes(std::size_t size) noexcept {
+        if (size <= most_appended) return 0;
+        return most_appended * sizeof(Row) + (size / most_appended + 1) * 3 * sizeof(chunk);
+    }
+
     /// Takes out the row of a key, if it is there.
     template <class Key>
     std::optional<Row> take(const Key& key) {

@@ -120,6 +120,13 @@ inline constexpr bool is_removable<Struct> = field_traits<fields_tuple<Struct>>:
 template <class Struct>
 class struct_transaction {
 public:
+    [[nodiscard]] static bool is_open_on(const Struct& value) {
+        const auto is_any_open = []<class... Field>(const Field&... fields) {
+            return (transaction<Field>::is_open_on(fields) || ...);
+        };
+        return std::apply(is_any_open, detail::fields_of(value));
+    }
+
     explicit struct_transaction(Struct& value) : fields_(detail::fields_of(value)) {}
 
     [[nodiscard]] expected<Struct, crdt_errc> finish() {

@@ -98,6 +98,7 @@ constexpr std::size_t child_count(wire_type type) noexcept {
         case g_counter:
         case pn_counter:
         case bounded_counter:
+        case or_counter:
         case g_set:
         case two_phase_set:
         case max_register:
@@ -391,13 +392,15 @@ template <class T>
     return r.ok();
 }
 
-/// Returns whether a signature has a tag that version 3 of the envelope lacks.
-inline bool has_tag_of_version_4(std::span<const std::byte> signature) noexcept {
+/// Returns the oldest version of the envelope that has all tags of a signature.
+inline std::uint8_t first_version_of(std::span<const std::byte> signature) noexcept {
+    std::uint8_t version = 3;
     for (reader r(signature); r.remaining() > 0 && r.ok();) {
         const type_node node = type_node::read(r);
-        if (!node.is_crdt() && node.tag >= type_tag::fields) return true;
+        if (node.tag == type_tag{static_cast<std::uint8_t>(wire_type::or_counter)}) return 5;
+        if (!node.is_crdt() && node.tag >= type_tag::fields) version = 4;
     }
-    return false;
+    return version;
 }
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail

@@ -16,7 +16,11 @@ concept crdt_set = has_shape<T, printed_shape::crdt_set>;
 /// Returns a number, or for a register a pointer that is null while it is unset.
 template <has_shape<printed_shape::crdt_value> T>
 auto crdt_content(const T& x) {
-    return x.value();
+    if constexpr (requires { x.get_if(); }) {
+        return x.get_if();
+    } else {
+        return x.value();
+    }
 }
 
 template <has_shape<printed_shape::crdt_flag> T>
