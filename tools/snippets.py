@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSL-1.0
-"""Compiles and runs the C++ code in README.md and docs/*.md.
+"""Compiles and runs the C++ code in README.md, CHANGELOG.md and docs/*.md.
 
 ```cpp            a program, with main(). It must compile without a warning and return 0. If the next
                   fenced block is ```text, that is what it must print.
@@ -52,7 +52,7 @@ class Snippet:
 
 
 def all_pages() -> list[pathlib.Path]:
-    return [page for page in (ROOT / "README.md", *sorted((ROOT / "docs").glob("*.md"))) if page.exists()]
+    return [page for page in (ROOT / "README.md", ROOT / "CHANGELOG.md", *sorted((ROOT / "docs").glob("*.md"))) if page.exists()]
 
 
 def with_headers(code: str, page_text: str) -> str:
