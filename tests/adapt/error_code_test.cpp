@@ -10,6 +10,7 @@
 
 #include <coterie/adapt/asio_host_options.hpp>
 #include <coterie/adapt/etcd_protocol.hpp>
+#include <coterie/adapt/json_error.hpp>
 #include <coterie/adapt/packet_seal.hpp>
 #include <coterie/causality/clock_error.hpp>
 #include <coterie/causality/error.hpp>
@@ -100,6 +101,7 @@ TEST_CASE("error_code: every error enum has a category, and no error has the val
     check_enum("coterie::adapt::asio_host_errc", adapt::asio_host_errc::no_entropy);
     check_enum("coterie::adapt::etcd_protocol_errc", adapt::etcd_protocol_errc::unknown_number);
     check_enum("coterie::adapt::session_errc", adapt::session_errc::no_entropy);
+    check_enum("coterie::adapt::state_json_errc", adapt::state_json_errc::invalid_state);
     check_enum("coterie::adapt::tls_errc", adapt::tls_errc::bad_authorities);
     check_enum("coterie::causality::causality_errc", causality::causality_errc::retired_otherwise);
     check_enum("coterie::causality::clock_errc", causality::clock_errc::mark_failed);
@@ -181,6 +183,7 @@ TEST_CASE("error_code: a struct converts as the enum that it holds") {
     CHECK(converts_as<host_error>(host_errc::bad_name));
     CHECK(converts_as<parse_error>(parse_errc::not_canonical));
     CHECK(converts_as<record_log_error>(record_log_errc::missing));
+    CHECK(converts_as<adapt::state_json_error>(adapt::state_json_errc::other_type));
     CHECK(converts_as<adapt::asio_host_error>(adapt::asio_host_errc::cannot_bind));
     CHECK(converts_as<causality::clock_error>(causality::clock_errc::before_epoch));
     CHECK(converts_as<check::recorded_error>(check::recorded_errc::too_deep));

@@ -12,7 +12,7 @@ using visits = coterie::crdt::g_counter<>;
 #if COTERIE_MUST_FAIL
 // clang-format off
 visits read(const nlohmann::json& stored) {
-    return stored.get<visits>();  // error: coterie::encode
+    return stored.get<visits>();  // error: adapt::state_from_json
 }
 // clang-format on
 #else

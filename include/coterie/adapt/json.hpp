@@ -9,9 +9,9 @@
 // Ids and clocks are written and read. A Snowflake is a string, because JavaScript rounds numbers above 2^53. One of at
 // most 53 bits is also read from a number.
 //
-// A CRDT is only written: its value without the metadata cannot be merged. The options of the retry module are
-// only read, and a missing key keeps its default. Reading throws adapt::json_error, which names the key, and then changes
-// nothing. Needs nlohmann-json 3.11 or later.
+// A CRDT is only written: its value without the metadata cannot be merged. adapt/crdt_json.hpp writes and reads its whole
+// state. The options of the retry module are only read, and a missing key keeps its default. Reading throws
+// adapt::json_error, which names the key, and then changes nothing. Needs nlohmann-json 3.11 or later.
 //
 // An unset register is null, and a set is an array. A map is an object if its keys are strings, integers or ids, and
 // otherwise an array of pairs. A lamport_clock is a number.
@@ -74,8 +74,9 @@ struct nlohmann::adl_serializer<T, void> {
         requires coterie::detail::library_crdt<T>
     static void from_json(const Json& /*value*/, T& /*x*/) {
         static_assert(!std::is_class_v<Json>,
-                      "a CRDT cannot be read from JSON, which omits its metadata: send or store it "
-                      "with coterie::encode, and read it with coterie::decode");
+                      "this JSON of a CRDT omits its metadata, and cannot be read: use "
+                      "adapt::state_to_json and adapt::state_from_json of adapt/crdt_json.hpp, or "
+                      "coterie::encode and coterie::decode");
     }
 };
 
