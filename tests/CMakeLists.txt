@@ -51,7 +51,8 @@ set_source_files_properties(
 )
 # Each of these instantiates dozens of CRDTs. As one unit they would take 4 GB to compile.
 set_source_files_properties(
-    crdt/awkward_elements_test.cpp crdt/awkward_maps_test.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON
+    adapt/crdt_json_maps_test.cpp adapt/crdt_json_types_test.cpp crdt/awkward_elements_test.cpp crdt/awkward_maps_test.cpp
+    PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON
 )
 
 # The clusters of a thousand nodes spend their time in this file, which runs twice as fast with -O2. It is linked first, so
@@ -152,6 +153,12 @@ foreach(sweep IN ITEMS adapt.sqlite_state_faults consensus.search kv.engine_dyna
         set_tests_properties(${sweep}.soak PROPERTIES COST 1000)
     endif()
 endforeach()
+
+# Another language merges the JSON states by docs/formats.md alone.
+coterie_add_test(
+    adapt.crdt_json_python "adapt;quick" ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/support/run_unittest.py
+    ${CMAKE_CURRENT_SOURCE_DIR}/adapt/crdt_json_test.py
+)
 
 # Only a program of two units shows that an explicit instantiation has all that its users need.
 add_executable(extern_protocol consensus/extern_protocol/counter.cpp consensus/extern_protocol/extern_protocol_test.cpp)

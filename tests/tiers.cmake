@@ -8,6 +8,7 @@
 set(slow_files
     adapt/asio_.*
     adapt/coordinator.*
+    adapt/crdt_json_.*
     adapt/error_code
     adapt/etcd.*
     adapt/fmt_.*_ranges
