@@ -62,19 +62,20 @@ void compare_sales(benchmark::State& state, std::size_t size) {
     const std::vector<std::string> items = called_items(size);
     const auto counted = counted_once<coterie::crdt::pn_counter<>>(size);
     const seller with_delta{"coterie", true}, bare{"the two changes", false};
-    bench::contest(state, size, with_delta, bare).time("sell", 5, [&](const seller& side) {
-        stocked_shop shop{counted, counted};
-        const auto sell = [&](std::size_t i) {
-            const auto change = [&](stocked_shop& s) {
-                bench::keep(s.sold.increment(shop_replica, items[i]));
-                bench::keep(s.stock.decrement(shop_replica, items[i]));
+    bench::contest(state, size, with_delta, bare)
+        .time("sell", bench::usual_target, [&](const seller& side) {
+            stocked_shop shop{counted, counted};
+            const auto sell = [&](std::size_t i) {
+                const auto change = [&](stocked_shop& s) {
+                    bench::keep(s.sold.increment(shop_replica, items[i]));
+                    bench::keep(s.stock.decrement(shop_replica, items[i]));
+                };
+                if (side.wants_delta) return bench::keep(coterie::crdt::update(shop, change));
+                change(shop);
             };
-            if (side.wants_delta) return bench::keep(coterie::crdt::update(shop, change));
-            change(shop);
-        };
-        sell(0);  // It builds the index of each map.
-        return bench::time_each(shop_calls, sell);
-    });
+            sell(0);  // It builds the index of each map.
+            return bench::time_each(shop_calls, sell);
+        });
 }
 
 template <class Counter>
@@ -92,7 +93,7 @@ void compare_carts(benchmark::State& state, std::size_t size) {
         return [&](std::size_t i) { bench::keep(cart.increment(shop_replica, items[i])); };
     };
     bench::contest sides(state, size, exact, shared);
-    sides.time("increment", 5, [&](const auto& side) {
+    sides.time("increment", bench::usual_target, [&](const auto& side) {
         auto cart = side.items;
         return bench::time_each(shop_calls, increments(cart));
     });

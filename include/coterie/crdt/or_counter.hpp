@@ -69,18 +69,14 @@ private:
     }
 
     expected<or_counter, crdt_errc> count(const Replica& r, detail::amount amount, bool is_down) {
-        if (!amount.is_exact()) return unexpected(crdt_errc::invalid_amount);
-        const std::uint64_t n = amount.magnitude();
-        if (detail::signed_sum().overflows_by(n, is_down) || sum().overflows_by(n, is_down))
-            return unexpected(crdt_errc::counter_overflow);
+        const auto change = detail::change_of(sum(), amount, is_down);
+        if (!change.has_value()) return unexpected(change.error());
         const auto event = this->next_event(r);
         if (!event.has_value()) return unexpected(event.error());
-
-        const auto change = static_cast<std::int64_t>(is_down ? 0 - n : n);
         or_counter delta;
-        delta.state_.store().insert(*event, change);
+        delta.state_.store().insert(*event, *change);
         delta.state_.context.insert(*event);
-        this->state_.store().insert(*event, change);
+        this->state_.store().insert(*event, *change);
         this->know(*event);
         return delta;
     }

@@ -143,12 +143,12 @@ public:
                                                         detail::amount amount = 1)
         requires detail::shareable<Value> || std::same_as<Value, or_counter<Replica>>
     {
-        expected<or_map, crdt_errc> delta;
         if constexpr (detail::shareable<Value>) {
-            if (add_to_share(r, key, amount, amount.is_negative(), *delta)) return delta;
+            return count_in_share(r, key, amount, amount.is_negative(),
+                                  [&](Value& counter) { return counter.increment(r, amount); });
+        } else {
+            return add_amount(r, key, amount, amount.is_negative());
         }
-        delta = update(r, key, [&](Value& counter) { return counter.increment(r, amount); });
-        return delta;
     }
 
     /// Subtracts from the pn_counter or or_counter of a key, in the same way.
@@ -157,12 +157,12 @@ public:
         requires std::same_as<Value, pn_counter<Replica>> ||
                  std::same_as<Value, or_counter<Replica>>
     {
-        expected<or_map, crdt_errc> delta;
         if constexpr (detail::shareable<Value>) {
-            if (add_to_share(r, key, amount, !amount.is_negative(), *delta)) return delta;
+            return count_in_share(r, key, amount, !amount.is_negative(),
+                                  [&](Value& counter) { return counter.decrement(r, amount); });
+        } else {
+            return add_amount(r, key, amount, !amount.is_negative());
         }
-        delta = update(r, key, [&](Value& counter) { return counter.decrement(r, amount); });
-        return delta;
     }
 
     /// Removes a key, with all that was seen of its value here. Returns: the delta.
@@ -358,6 +358,18 @@ private:
     /// if there is no single such share or the counter might refuse. `update` then decides.
     bool add_to_share(const Replica& r, const Key& key, detail::amount amount, bool is_down,
                       or_map& delta);
+
+    /// Counts by `add_to_share` if it can, and otherwise by an update with f.
+    expected<or_map, crdt_errc> count_in_share(const Replica& r, const Key& key,
+                                               detail::amount amount, bool is_down, const auto& f) {
+        expected<or_map, crdt_errc> delta;
+        if (!add_to_share(r, key, amount, is_down, *delta)) delta = update(r, key, f);
+        return delta;
+    }
+
+    /// Puts an update of an or_counter beside those of its key. That needs no undo log, unlike the function of `update`.
+    expected<or_map, crdt_errc> add_amount(const Replica& r, const Key& key, detail::amount amount,
+                                           bool is_down);
 
     /// Calls f while the map refuses changes, and merges what it returns. Returns: an error.
     template <class F>
@@ -555,6 +567,24 @@ bool or_map<Key, Value, Replica>::add_to_share(const Replica& r, const Key& key,
     this->know(*event);
     change.is_complete = true;
     return true;
+}
+
+template <sorted_key Key, lattice Value, causality::replica_name Replica>
+auto or_map<Key, Value, Replica>::add_amount(const Replica& r, const Key& key,
+                                             detail::amount amount, bool is_down)
+    -> expected<or_map, crdt_errc> {
+    if (this->loan().refuses_change()) return unexpected(crdt_errc::update_in_progress);
+    const auto found = this->state_.store().find_entry(key);
+    const value_store none;
+    const value_store& updates = found == nullptr ? none : rows_type::read(*found);
+    auto change = detail::change_of(updates.entries().sum(), amount, is_down);
+    if (!change.has_value()) return unexpected(change.error());
+    const auto event = this->next_event(r);
+    if (!event.has_value()) return unexpected(event.error());
+    or_map delta;
+    describe(key, none, *event, *change, delta);
+    replace(key, found, none, *event, *std::move(change), delta);
+    return delta;
 }
 
 template <sorted_key Key, lattice Value, causality::replica_name Replica>

@@ -6,10 +6,12 @@
 #include <cstdint>
 #include <utility>
 
+#include <coterie/core/expected.hpp>
 #include <coterie/crdt/detail/amount.hpp>
 #include <coterie/crdt/detail/dot_store.hpp>
 #include <coterie/crdt/detail/exact_sum.hpp>
 #include <coterie/crdt/detail/sorted_rows.hpp>
+#include <coterie/crdt/error.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
@@ -96,5 +98,15 @@ inline constexpr bool has_row_per_update<summed_rows> = true;
 /// The amount of each update, under its dot.
 template <replica_name Replica>
 using dot_amounts = dot_values<std::int64_t, Replica, summed_rows>;
+
+/// Returns what an update adds to a counter with this sum. Errors: invalid_amount; counter_overflow.
+[[nodiscard]] inline expected<std::int64_t, crdt_errc> change_of(const signed_sum& sum, amount n,
+                                                                 bool is_down) noexcept {
+    if (!n.is_exact()) return unexpected(crdt_errc::invalid_amount);
+    const std::uint64_t size = n.magnitude();
+    if (signed_sum().overflows_by(size, is_down) || sum.overflows_by(size, is_down))
+        return unexpected(crdt_errc::counter_overflow);
+    return static_cast<std::int64_t>(is_down ? 0 - size : size);
+}
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail
