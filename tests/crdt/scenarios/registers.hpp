@@ -37,9 +37,11 @@ struct stamped_register_case {
                 std::string(random() % 5, 'v')};
     }
     static state apply(state& s, std::uint64_t, const op& o) {
-        return s.assign({std::get<1>(o), 0}, std::get<0>(o), std::get<2>(o));
+        return s.assign_at({std::get<1>(o), 0}, std::get<0>(o), std::get<2>(o));
     }
-    static std::string read(const state& s) { return s.value() ? "'" + *s.value() + "'" : "none"; }
+    static std::string read(const state& s) {
+        return s.has_value() ? "'" + *s.get_if() + "'" : "none";
+    }
     static std::string specified(const std::vector<const crdt_event<op>*>& seen) {
         const auto last = latest<op>(seen, [](const auto&) { return true; });
         if (last.empty()) return "none";
