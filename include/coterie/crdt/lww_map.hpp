@@ -92,9 +92,9 @@ public:
 
     /// A given timestamp may lose against the value that the caller has just read, so that call has its own name.
     // clang-format off: compilers quote these lines in their errors
-    lww_map assign(const Replica&, Timestamp, Key, Value) = delete;  // Pass the wall time, or call assign_at to keep a given timestamp.
+    lww_map assign(const Replica&, Timestamp, Key, Value) = delete;  // With hybrid timestamps, pass the wall time. Otherwise call assign_at.
     /// The same holds for a remove.
-    lww_map remove(const Replica&, Timestamp, Key) = delete;  // Pass the wall time, or call remove_at to keep a given timestamp.
+    lww_map remove(const Replica&, Timestamp, Key) = delete;  // With hybrid timestamps, pass the wall time. Otherwise call remove_at.
     // clang-format on
 
     /// Assigns a value under a given timestamp, unless the key has a later change. Returns: the delta, in any case.

@@ -58,19 +58,16 @@ public:
     lww_register assign(const Replica& r, wall_time now, T v)
         requires detail::hybrid<Timestamp>
     {
-        return assign_at(r, next_timestamp(detail::timestamp_of(now)), std::move(v));
+        return write(r, next_timestamp(detail::timestamp_of(now)), std::move(v));
     }
     /// A given timestamp may lose against the value that the caller has just read, so that call has its own name.
     // clang-format off: compilers quote this line in their error
-    lww_register assign(const Replica&, Timestamp, T) = delete;  // Pass the wall time, or call assign_at to keep a given timestamp.
+    lww_register assign(const Replica&, Timestamp, T) = delete;  // With hybrid timestamps, pass the wall time. Otherwise call assign_at.
     // clang-format on
 
     /// Assigns a value under a given timestamp, unless there is a later assignment. Returns: the delta, in any case.
     lww_register assign_at(const Replica& r, Timestamp timestamp, T v) {
-        lww_register delta;
-        delta.last_ = last_type(std::in_place, std::move(timestamp), r, std::move(v));
-        merge(delta);
-        return delta;
+        return write(r, std::move(timestamp), std::move(v));
     }
 
     /// Returns a timestamp with which `assign_at` replaces the value: `now`, or the successor of the register's own.
@@ -150,6 +147,13 @@ private:
 
     using assignment = std::tuple<Timestamp, Replica, T>;
     using last_type = coterie::detail::held_or_none<assignment>;
+
+    lww_register write(const Replica& r, Timestamp&& timestamp, T&& v) {
+        lww_register delta;
+        delta.last_ = last_type(std::in_place, std::move(timestamp), r, std::move(v));
+        merge(delta);
+        return delta;
+    }
 
     /// These require a value.
     [[nodiscard]] constexpr const Timestamp& held_timestamp() const { return std::get<0>(*last_); }

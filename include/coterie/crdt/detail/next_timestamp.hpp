@@ -3,7 +3,6 @@
 
 // The timestamp with which a last-writer-wins assignment replaces the one that its replica has seen.
 
-#include <algorithm>
 #include <chrono>
 #include <concepts>
 #include <cstdint>
@@ -24,9 +23,10 @@ concept countable_timestamp = std::integral<T> || hybrid<T>;
 
 /// Returns the first timestamp of a millisecond. A time before 1970 counts as 1970.
 [[nodiscard]] constexpr causality::hybrid_timestamp timestamp_of(wall_time now) noexcept {
-    const auto time = std::chrono::floor<std::chrono::milliseconds>(std::max(now, wall_time()));
-    return *causality::hybrid_timestamp::compose(time,
-                                                 0);  // A wall_time ends long before 48 bits do.
+    if (now < wall_time()) return {};
+    const auto time = std::chrono::time_point_cast<std::chrono::milliseconds>(now);
+    // A wall_time ends long before the 48 bits do.
+    return *causality::hybrid_timestamp::compose(time, 0);
 }
 
 /// Returns `now`, or the successor of `seen` if that is later. The largest timestamp is its own successor.
