@@ -21,7 +21,6 @@
 #include <coterie/crdt/pn_counter.hpp>
 #include <coterie/crdt/update.hpp>
 
-#include "support/measure.hpp"
 #include "support/sweep.hpp"
 
 namespace {
@@ -35,6 +34,7 @@ using counted_items = coterie::crdt::or_map<std::string, Counter>;
 /// The keys of the calls, each one of `size`.
 std::vector<std::string> called_items(std::size_t size) {
     std::vector<std::string> items;
+    items.reserve(shop_calls);
     for (std::size_t i = 0; i < shop_calls; ++i)
         items.push_back(bench::element<std::string>(bench::element<std::uint64_t>(i) % size));
     return items;

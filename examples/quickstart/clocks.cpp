@@ -7,6 +7,7 @@
 #include <coterie/causality/error.hpp>
 #include <coterie/causality/generate_replica_id.hpp>
 #include <coterie/causality/vector_clock.hpp>
+#include <coterie/core/entropy.hpp>
 
 using namespace coterie;
 using version = causality::vector_clock<>;
@@ -34,10 +35,19 @@ void record_change(version& clock, const causality::replica_id& replica) {
     }
 }
 
+// Each start of a replica takes a new id.
+causality::replica_id new_id() {
+    const auto made = causality::generate_replica_id();
+    if (!made) {
+        std::cerr << "cannot make an id: " << describe(made.error()) << '\n';
+        std::exit(1);
+    }
+    return *made;
+}
+
 int main() {
-    // Each start of a replica takes a new id.
-    const causality::replica_id ann = causality::generate_replica_id().value();
-    const causality::replica_id bob = causality::generate_replica_id().value();
+    const causality::replica_id ann = new_id();
+    const causality::replica_id bob = new_id();
     version anns;
     version bobs;
 

@@ -7,6 +7,7 @@
 
 #include <coterie/adapt/print.hpp>  // IWYU pragma: keep
 #include <coterie/causality/generate_replica_id.hpp>
+#include <coterie/core/entropy.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/error.hpp>
 #include <coterie/crdt/or_counter.hpp>
@@ -36,10 +37,19 @@ void send(const shopping_cart& sender, shopping_cart& receiver) {
     receiver.merge(*received);
 }
 
+// Each start of a replica takes a new id.
+causality::replica_id new_id() {
+    const auto made = causality::generate_replica_id();
+    if (!made) {
+        std::cerr << "cannot make an id: " << describe(made.error()) << '\n';
+        std::exit(1);
+    }
+    return *made;
+}
+
 int main() {
-    // Each start of a replica takes a new id.
-    const causality::replica_id ann = causality::generate_replica_id().value();
-    const causality::replica_id bob = causality::generate_replica_id().value();
+    const causality::replica_id ann = new_id();
+    const causality::replica_id bob = new_id();
     shopping_cart anns_cart;
     shopping_cart bobs_cart;
 

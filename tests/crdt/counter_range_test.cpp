@@ -39,7 +39,8 @@ using range_of = std::numeric_limits<decltype(Counter().value())>;
 /// Checks that an update overflows, and changes nothing.
 template <class Counter>
 void check_overflows(Counter& counter, const auto& update) {
-    const Counter before = counter;
+    Counter before;
+    before.merge(counter);
     const auto result = update();
     REQUIRE_FALSE(result.has_value());
     CHECK(result.error() == crdt::crdt_errc::counter_overflow);

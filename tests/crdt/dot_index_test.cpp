@@ -76,7 +76,7 @@ void check_interrupted_writes(const auto& write) {
         write(plain, 0);
         State remover = plain;
         const coterie::expected<State, crdt::crdt_errc> removal =
-            test::remove_key(remover, fragile_name(), 0);
+            coterie::test::remove_key(remover, fragile_name(), 0);
         indexed.merge(*removal);
         plain.merge(*removal);
         REQUIRE(indexed == plain);

@@ -71,7 +71,7 @@ TEST_CASE("an update inside another one is refused, and the outer delta stays wh
         CHECK(crdt::update(s.set, nothing).error() == crdt::crdt_errc::update_in_progress);
         CHECK(crdt::update(s.map, nothing).error() == crdt::crdt_errc::update_in_progress);
         CHECK(crdt::update(s.count, [](auto& count) { return count.increment(test::named(1)); }));
-        s.set.add(test::named(1), "later");
+        REQUIRE(s.set.add(test::named(1), "later").has_value());
         s.map.assign(test::named(1), coterie::wall_time(), "later", "too");
     });
     CHECK(state.count.value() == 1);
@@ -80,7 +80,7 @@ TEST_CASE("an update inside another one is refused, and the outer delta stays wh
 
 TEST_CASE("anti_entropy::update returns the delta of its change") {
     test::three_fields stored;
-    stored.set.add(test::named(1), "old");
+    REQUIRE(stored.set.add(test::named(1), "old").has_value());
     crdt::anti_entropy<test::three_fields, int> replica(1, {2}, stored);
     test::three_fields wanted;
     const auto delta = replica.update(

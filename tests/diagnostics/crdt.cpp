@@ -25,7 +25,7 @@ using coterie::causality::hybrid_timestamp;
 using permission = lww_register<bool, hybrid_timestamp, int>;
 using permissions = lww_map<std::string, bool, hybrid_timestamp, int>;
 
-constexpr int me = 1;
+constexpr int here = 1;
 
 template <class Value>
 or_map<int, Value, int> map;
@@ -35,8 +35,8 @@ or_map<int, Value, int> map;
 // clang-format off
 void ignore_a_lack_of_quota(bounded_counter<int>& seats) {
     // NOLINTBEGIN(bugprone-unused-return-value): the fault that must warn
-    seats.decrement(me);  // warning: nodiscard
-    seats.transfer(me, 2, 1);  // warning: nodiscard
+    seats.decrement(here);  // warning: nodiscard
+    seats.transfer(here, 2, 1);  // warning: nodiscard
     // NOLINTEND(bugprone-unused-return-value)
 }
 
@@ -44,16 +44,16 @@ void write_under_a_given_timestamp(coterie::wall_time now, hybrid_timestamp give
     permission one;
     permissions all;
     lww_register<bool, coterie::wall_time, int> timed;
-    one.assign(me, now, true);
-    one.assign_at(me, given, true);
-    all.assign(me, now, "ann", true);
-    all.remove(me, now, "ann");
-    timed.assign_at(me, now, true);
+    one.assign(here, now, true);
+    one.assign_at(here, given, true);
+    all.assign(here, now, "ann", true);
+    all.remove(here, now, "ann");
+    timed.assign_at(here, now, true);
 #if COTERIE_MUST_FAIL
-    one.assign(me, given, true);  // error: call assign_at
-    all.assign(me, given, "ann", true);  // error: call assign_at
-    all.remove(me, given, "ann");  // error: call remove_at
-    timed.assign(me, now, true);  // error: call assign_at
+    one.assign(here, given, true);  // error: call assign_at
+    all.assign(here, given, "ann", true);  // error: call assign_at
+    all.remove(here, given, "ann");  // error: call remove_at
+    timed.assign(here, now, true);  // error: call assign_at
 #endif
 }
 
@@ -72,12 +72,12 @@ void read_a_pointer(const permission& one, const max_register<int>& most, const 
 
 void remove_a_count() {
     using nested = or_map<int, g_counter<int>, int>;
-    map<or_counter<int>>.remove(me, 7);
-    map<pn_counter<int>>.remove_unless_concurrently_updated(me, 7);
-    map<nested>.clear_unless_concurrently_updated(me);
+    map<or_counter<int>>.remove(here, 7);
+    map<pn_counter<int>>.remove_unless_concurrently_updated(here, 7);
+    map<nested>.clear_unless_concurrently_updated(here);
 #if COTERIE_MUST_FAIL
-    map<pn_counter<int>>.remove(me, 7);  // error: make the value an or_counter, or call remove_unless_concurrently_updated
-    map<nested>.clear(me);  // error: make the value an or_counter, or call clear_unless_concurrently_updated
+    map<pn_counter<int>>.remove(here, 7);  // error: make the value an or_counter, or call remove_unless_concurrently_updated
+    map<nested>.clear(here);  // error: make the value an or_counter, or call clear_unless_concurrently_updated
 #endif
 }
 // clang-format on

@@ -258,7 +258,7 @@ TEST_CASE("Registers and maps of messages converge, also in a tie") {
     c.assign_at(1, 5, 7, sent);
     d.assign_at(1, 5, 7, shipment());
     c = converged(c, d);
-    CHECK((*c.find(7) == sent));
+    CHECK((*c.get_if(7) == sent));
 }
 
 TEST_CASE("An mv_register in an or_map keeps concurrent messages") {

@@ -4,7 +4,6 @@
 
 #include <array>
 #include <chrono>
-#include <cstddef>
 #include <cstdint>
 #include <random>
 
@@ -66,8 +65,8 @@ TEST_CASE("with one checkout region nothing is sold twice, and no write loses to
             const auto begin = [&](auto change) {
                 c.at(region).update(change, c.timeout, [](const auto& /*may_be_lost*/) {});
             };
-            const wall_time now =
-                wall_time(std::chrono::years(56)) + skews.at(region) + std::chrono::seconds(step);
+            const wall_time now = wall_time(std::chrono::seconds(1'800'000'000)) +
+                                  skews.at(region) + std::chrono::seconds(step);
             switch (random() % 10) {
                 case 0: c.world.restart(region); break;
                 case 1: c.world.partition({{region}}); break;

@@ -42,6 +42,7 @@
 #include <coterie/crdt/error.hpp>
 #include <coterie/crdt/g_counter.hpp>
 #include <coterie/crdt/or_map.hpp>
+#include <coterie/crdt/wire_type.hpp>
 #include <coterie/id/snowflake.hpp>
 #include <coterie/retry/call_record.hpp>
 #include <coterie/retry/dedup_snapshot.hpp>
