@@ -24,7 +24,7 @@ from changelog import Step
 from golden_files import rewritten_files
 from new_files import git
 from program_units import Program, grouped, unit_text
-from snippets import FENCE, with_headers
+from snippets import FENCE, PROGRAM_KINDS, with_headers
 
 Problems = collections.abc.Iterator[str]
 
@@ -42,7 +42,7 @@ def released_programs(commit: str) -> collections.abc.Iterator[Program]:
         elif PAGE.fullmatch(path):
             text = "".join(git(headers.ROOT, "show", name))
             yield from (Program(name, text.count("\n", 0, block.start(2)) + 1, with_headers(block[2], text))
-                        for block in FENCE.finditer(text) if block[1].strip() == "cpp")
+                        for block in FENCE.finditer(text) if block[1].strip() in PROGRAM_KINDS)
 
 
 def upgraded(program: Program, steps: list[Step]) -> Program:

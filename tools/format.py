@@ -10,7 +10,7 @@ import subprocess
 import sys
 
 from headers import ROOT
-from snippets import FENCE, HEADER_KIND, all_pages
+from snippets import FENCE, HEADER_KIND, PROGRAM_KINDS, all_pages
 
 FOLDERS = ("include", "tests", "examples", "benchmarks")
 PAGE_STYLE = ROOT / "docs/.clang-format"
@@ -18,7 +18,7 @@ PAGE_STYLE = ROOT / "docs/.clang-format"
 
 def formatted_page(program: str, text: str) -> str:
     def formatted_block(block: re.Match[str]) -> str:
-        if block[1].strip() != "cpp" and not HEADER_KIND.fullmatch(block[1].strip()):
+        if block[1].strip() not in PROGRAM_KINDS and not HEADER_KIND.fullmatch(block[1].strip()):
             return block[0]
         code = subprocess.run([program, f"--assume-filename={PAGE_STYLE.with_name('program.cpp')}"], input=block[2],
                               stdout=subprocess.PIPE, text=True, check=True).stdout

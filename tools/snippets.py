@@ -4,6 +4,7 @@
 
 ```cpp            a program, with main(). It must compile without a warning and return 0. If the next
                   fenced block is ```text, that is what it must print.
+```cpp setup      a program that prepares the files of the one before it. It runs first, in the same folder.
 ```cpp NAME.hpp   a header. The programs of its page get its text in place of `#include "NAME.hpp"`.
 ```cpp fragment   only for reading: listed, not compiled. At most --max-fragments of them.
 
@@ -25,6 +26,7 @@ from headers import ROOT
 from program_units import Program, grouped, unit_text
 
 FENCE = re.compile(r"^```([^\n]*)\n(.*?)^```\s*$", re.MULTILINE | re.DOTALL)
+PROGRAM_KINDS = ("cpp", "cpp setup")
 HEADER_KIND = re.compile(r"cpp (\w+\.hpp)")
 # A main() of several lines, without its closing brace.
 MAIN = re.compile(r"^int main\([^)]*\) \{\n.*?^(?=\})", re.MULTILINE | re.DOTALL)
@@ -49,6 +51,7 @@ class Snippet:
         self.program = Program(str(page.relative_to(ROOT)), line + 1, code)
         self.kind = kind
         self.expected = None
+        self.setup = None
 
 
 def all_pages() -> list[pathlib.Path]:
@@ -73,8 +76,12 @@ def read_page(page):
             previous.expected = body
         previous = None
         if kind.split()[:1] == ["cpp"] and not HEADER_KIND.fullmatch(kind):
-            snippets.append(Snippet(page, text.count("\n", 0, match.start()) + 1, kind, with_headers(body, text)))
-            previous = snippets[-1] if kind == "cpp" else None
+            snippet = Snippet(page, text.count("\n", 0, match.start()) + 1, kind, with_headers(body, text))
+            if kind == "cpp setup":
+                snippets[-1].setup = snippet
+            else:
+                snippets.append(snippet)
+            previous = snippet if kind in PROGRAM_KINDS else None
     return snippets
 
 
@@ -90,9 +97,8 @@ def joined(programs: list[Program]) -> str:
     return "#include <cstdlib>\n" + unit_text(returning) + DISPATCHER.replace("MAINS", mains)
 
 
-def problem_of_run(snippet: Snippet, command: list[str]) -> str | None:
-    with tempfile.TemporaryDirectory() as folder:  # for the files that it makes
-        run = subprocess.run(command, capture_output=True, text=True, timeout=60, cwd=folder)
+def problem_of_run(snippet: Snippet, command: list[str], folder: str) -> str | None:
+    run = subprocess.run(command, capture_output=True, text=True, timeout=60, cwd=folder)
     if run.returncode != 0:
         return f"returns {run.returncode}:\n{run.stdout}{run.stderr}"
     if snippet.expected is not None and run.stdout != snippet.expected:
@@ -102,10 +108,18 @@ def problem_of_run(snippet: Snippet, command: list[str]) -> str | None:
     return None
 
 
+def problem_with_setup(snippet: Snippet, commands: dict[Snippet, list[str]]) -> str | None:
+    with tempfile.TemporaryDirectory() as folder:  # for the files that they make
+        if snippet.setup and (problem := problem_of_run(snippet.setup, commands[snippet.setup], folder)):
+            return f"its setup {problem}"
+        return problem_of_run(snippet, commands[snippet], folder)
+
+
 def check(snippets: list[Snippet], command: list[str], libraries: list[str]) -> dict[Snippet, str | None]:
     """Returns what is wrong with each program of a unit, or None."""
-    is_joined = len(snippets) > 1
-    programs = [snippet.program for snippet in snippets]
+    parts = snippets + [snippet.setup for snippet in snippets if snippet.setup]
+    is_joined = len(parts) > 1
+    programs = [part.program for part in parts]
     if not is_joined and not re.search(r"\bint main\(", programs[0].code):
         return {snippets[0]: "has no main(); mark it ```cpp fragment if it is only for reading"}
     with tempfile.TemporaryDirectory() as folder:
@@ -114,9 +128,9 @@ def check(snippets: list[Snippet], command: list[str], libraries: list[str]) -> 
         built = subprocess.run([*command, str(source), "-o", program, *(f"-l{library}" for library in libraries)],
                                capture_output=True, text=True)
         if built.returncode == 0:
-            return {snippet: problem_of_run(snippet, [program, str(number)] if is_joined else [program])
-                    for number, snippet in enumerate(snippets)}
-    if not is_joined:
+            commands = {part: [program, str(number)] if is_joined else [program] for number, part in enumerate(parts)}
+            return {snippet: problem_with_setup(snippet, commands) for snippet in snippets}
+    if len(snippets) == 1:
         return {snippets[0]: f"does not compile:\n{built.stderr}"}
     # The cause may be a name that collides only in the unit, which is no fault of the page.
     print(f"The unit does not compile, so each program is compiled alone:\n{built.stderr[:4000]}", flush=True)

@@ -33,6 +33,18 @@ class Unit(unittest.TestCase):
         self.assertRegex(broken, r"(?s)does not compile.*page\.md:13:")
 
 
+class Setup(unittest.TestCase):
+    def test_a_setup_runs_first_in_the_folder_of_its_program(self):
+        def opening(mode, kind):
+            code = f'#include <cstdio>\nint main() {{\n    return std::fopen("mark", "{mode}") ? 0 : 4;\n}}\n'
+            return snippets.Snippet(headers.ROOT / "page.md", 1, kind, code)
+
+        reader = opening("r", "cpp")
+        self.assertIn("returns 4", snippets.check([reader], [COMPILER], [])[reader])
+        reader.setup = opening("w", "cpp setup")
+        self.assertIsNone(snippets.check([reader], [COMPILER], [])[reader])
+
+
 class Header(unittest.TestCase):
     def test_a_program_gets_the_header_of_its_page(self):
         page = "```cpp shop.hpp\n#pragma once\nstruct shop {};\n```\n"
