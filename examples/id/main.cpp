@@ -257,15 +257,17 @@ CLI::App* add_mint(CLI::App& app, id_tool::mint_request& request) {
         {.summary = "Generates Snowflake ids for one worker.",
          .details =
              "A Snowflake packs a timestamp, a worker id and a sequence number into one integer.",
-         .example = "id mint snowflake --layout twitter --worker 3 --count 3"});
+         .example =
+             "id mint snowflake --layout twitter --worker 3 --mark worker-3.mark --new-mark"});
     request.start = "zero";
     snowflake->add_option("--layout", request.layout, "bit layout and epoch")
         ->check(examples::one_of(examples::layout_names()))
         ->required();
     snowflake
         ->add_option("--worker", request.worker,
-                     "worker id; in a layout without that field, the value of its only node field")
-        ->default_str("0")
+                     "worker id, which no other process may use; in a layout without that field, "
+                     "the value of its only node field; required, unless --field is given or the "
+                     "layout has no node field")
         ->check(examples::whole_number());
     snowflake->add_option("--field", request.fields, "another node field, as process=1")
         ->default_str("0 for each field");
@@ -276,14 +278,17 @@ CLI::App* add_mint(CLI::App& app, id_tool::mint_request& request) {
         ->capture_default_str();
     snowflake
         ->add_option("--mark", request.mark,
-                     "file with a high-water mark, which keeps a later run from repeating ids "
-                     "after the clock goes back")
-        ->default_str("none")
+                     "file with the worker's high-water mark, which keeps other runs from "
+                     "repeating ids; required, unless --no-mark is given")
         ->check(examples::not_empty());
     snowflake
         ->add_flag("--new-mark", request.is_new_mark,
                    "create the file of --mark, for a worker that has generated no ids yet")
         ->needs("--mark");
+    snowflake
+        ->add_flag("--no-mark", request.has_no_mark,
+                   "accept that ids repeat if two runs overlap, or if the clock goes back")
+        ->excludes("--mark");
     return mint;
 }
 

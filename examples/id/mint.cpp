@@ -25,6 +25,7 @@
 #include <coterie/adapt/file_mark.hpp>
 #include <coterie/adapt/fmt.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/high_water_mark.hpp>
 #include <coterie/id/clock_policy.hpp>
 #include <coterie/id/generate.hpp>
 #include <coterie/id/layouts.hpp>
@@ -218,6 +219,15 @@ int mint_snowflakes(const mint_request& r) {
         if (!problem) problem = node.set(assignment);
     }
     if (problem) return complain(*problem, bad_input);
+    // With a default, two machines would have one worker id, and their marks would not notice.
+    if (!node.fields.empty() && !r.worker.has_value() && r.fields.empty())
+        return complain("missing --worker: a number that no other process uses", bad_input);
+    if (r.mark.empty() && !r.has_no_mark)
+        return complain(
+            "missing --mark FILE, which keeps runs from repeating ids; add --new-mark to the first "
+            "run, "
+            "or accept the risk with --no-mark",
+            bad_input);
 
     using snowflake = id::snowflake<Layout>;
     const id::static_lease lease(node.node());
@@ -227,8 +237,8 @@ int mint_snowflakes(const mint_request& r) {
         if (!key.has_value()) return complain(to_string(key.error()), 1);
         options.start_key = key->low();
     }
-    if (r.mark.empty()) {
-        id::snowflake_generator<Layout> ids(lease, options);
+    if (r.has_no_mark) {
+        id::snowflake_generator ids(Layout{}, lease, no_mark(), options);
         return print_from<snowflake>(r.count, ids);
     }
     const bool is_there = std::filesystem::exists(r.mark);

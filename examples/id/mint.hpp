@@ -23,6 +23,7 @@ struct mint_request {
     std::string start;                // where a sequence starts: one of sequence_starts()
     std::string mark;                 // the file of a high-water mark, or nothing
     bool is_new_mark = false;         // whether that file is to be made first
+    bool has_no_mark = false;         // whether the user accepts the risk of repeated ids
 };
 
 std::vector<std::string> v7_methods();

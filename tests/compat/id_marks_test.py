@@ -17,7 +17,8 @@ class Marks(unittest.TestCase):
 
     def mint(self, runs):
         """Returns the ids of some runs, which must increase."""
-        command = [TODAY / "id", "mint", "snowflake", "--layout", "discord", "-n", "3", "--mark", self.mark]
+        command = [TODAY / "id", "mint", "snowflake", "--layout", "discord", "--worker", "0", "-n", "3",
+                   "--mark", self.mark]
         ids = [int(word) for _ in range(runs) for word in subprocess.check_output(command, timeout=300).split()]
         self.assertEqual(len(ids), 3 * runs)
         self.assertEqual(ids, sorted(set(ids)))

@@ -31,7 +31,7 @@ class ScriptTest(unittest.TestCase):
 
 class Mark(ScriptTest):
     def mint(self, options, status=0):
-        return self.run_tool("id mint snowflake --layout discord -n 3 " + options, status)
+        return self.run_tool("id mint snowflake --layout discord --worker 3 -n 3 " + options, status)
 
     def assert_increasing(self, *runs):
         ids = [int(word) for run in runs for word in run.stdout.split()]
@@ -91,7 +91,7 @@ class Linearizable(ScriptTest):
 
 class Numbers(ScriptTest):
     def test_a_leading_zero_is_decimal(self):
-        minted = int(self.run_tool("id mint snowflake --layout twitter --worker 010").stdout)
+        minted = int(self.run_tool("id mint snowflake --layout twitter --worker 010 --no-mark").stdout)
         self.assertEqual(minted >> 12 & 1023, 10)
 
     def test_hexadecimal_and_signed_numbers(self):

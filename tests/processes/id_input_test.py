@@ -21,7 +21,7 @@ class IdInput(ToolTest):
         return [json.loads(line)["text"] for line in printed.splitlines()]
 
     def worker(self, *words):
-        return int(self.run_tool("mint", "snowflake", "--layout", "twitter", *words)) >> 12 & 31
+        return int(self.run_tool("mint", "snowflake", "--layout", "twitter", "--no-mark", *words)) >> 12 & 31
 
     def test_each_saved_form(self):
         for form, data in saved_forms("\n".join(IDS) + "\n").items():
@@ -192,7 +192,8 @@ class IdInput(ToolTest):
     def test_refused_text_stays_text(self):
         self.assert_refused("id: 日本" + r"\x1B[2J", "explain", "日本\x1b[2J")
         self.assert_refused("id: " + "日" * 21 + "...", "explain", "日" * 30)
-        self.assert_refused(r"--mark \x1B[2J: no such", "mint", "snowflake", "--layout=discord", "--mark=\x1b[2J")
+        self.assert_refused(r"--mark \x1B[2J: no such", "mint", "snowflake", "--layout=discord", "--worker=1",
+                            "--mark=\x1b[2J")
 
     def test_a_typeid_without_a_prefix(self):
         said = json.loads(self.run_tool("explain", "--json", "-k", "typeid", ULID.lower()))["candidates"]
