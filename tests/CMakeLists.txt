@@ -34,6 +34,15 @@ add_library(coterie_test_allocations OBJECT support/allocations.cpp)
 target_include_directories(coterie_test_allocations PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(coterie_test_allocations PRIVATE coterie::coterie coterie_warnings)
 
+# The calls of the system that a test can make fail (support/system_fault.hpp).
+add_library(coterie_test_system_faults OBJECT support/system_fault.cpp)
+target_include_directories(coterie_test_system_faults PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
+target_link_libraries(coterie_test_system_faults PRIVATE coterie::coterie coterie_warnings)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS support/system_fault.cpp)
+file(STRINGS support/system_fault.cpp wrapped REGEX "^WRAP")
+list(TRANSFORM wrapped REPLACE "^[A-Z_]+\\(([a-z_]+),.*" "LINKER:--wrap=\\1")
+target_link_options(coterie_test_system_faults INTERFACE ${wrapped})
+
 # What runs a scenario of <module>/scenarios/ with many seeds, for the simulations of all modules.
 coterie_units(units scenarios SOURCES support/scenarios/planted.cpp support/scenarios/sweep.cpp)
 add_library(coterie_test_scenarios STATIC ${units})
@@ -73,7 +82,7 @@ coterie_add_module_tests(placement OPTIONAL libmemcached PkgConfig::libmemcached
 coterie_add_module_tests(core LIBRARIES coterie_test_allocations coterie::xxhash)
 coterie_add_module_tests(consensus LIBRARIES coterie_test_allocations OPTIONAL interactions ZLIB::ZLIB)
 coterie_add_module_tests(
-    adapt LIBRARIES coterie::fmt coterie_test_allocations
+    adapt LIBRARIES coterie::fmt coterie_test_allocations coterie_test_system_faults
     OPTIONAL sodium coterie::sodium sqlite coterie::sqlite asio coterie::asio etcd coterie::etcd zookeeper coterie::zookeeper
              asio_tls coterie::tls
 )

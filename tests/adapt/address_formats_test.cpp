@@ -134,13 +134,14 @@ TEST_CASE("every truncation and bit flip of the address file is found") {
 TEST_CASE("the address file is replaced whole, also after a crash has left a draft") {
     const test::temporary_folder folder;
     const std::string directory = folder.path().string();
-    CHECK(address_file::read(directory) == coterie::unexpected(address_file_problem::unusable));
+    CHECK(address_file::from_bytes(address_file::read_bytes(directory).value()) ==
+          coterie::unexpected(address_file_problem::unusable));
     address_file large = sample_file();
     for (int i = 0; i < 1000; ++i) large.addresses["n" + std::to_string(i)] = "127.0.0.1:7000";
     for (const address_file& file : {large, sample_file()}) {
         std::ofstream(folder.path() / ".addresses.new") << "torn";
         REQUIRE(file.write(directory));
-        CHECK(address_file::read(directory) == file);
+        CHECK(address_file::from_bytes(address_file::read_bytes(directory).value()) == file);
         CHECK_FALSE(std::filesystem::exists(folder.path() / ".addresses.new"));
     }
 }

@@ -12,6 +12,7 @@
 #include <memory>
 #include <span>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -50,6 +51,7 @@
 #include "adapt/asio_peers.hpp"
 #include "support/catch.hpp"
 #include "support/ports.hpp"
+#include "support/system_fault.hpp"
 #include "support/temporary_folder.hpp"
 
 using namespace coterie;
@@ -431,7 +433,8 @@ TEST_CASE("a host replaces a damaged file of addresses, and leaves that of a lat
     add_idle_members(a, {"a", "b"});
     REQUIRE(a.learn("b", "127.0.0.1:7102"));
     cluster.stop("a");
-    const auto file = address_file::read(directory.string());
+    const auto file =
+        address_file::from_bytes(address_file::read_bytes(directory.string()).value());
     if (is_later) {
         CHECK(file == std::unexpected(adapt::detail::address_file_problem::foreign));
     } else {
@@ -450,6 +453,51 @@ TEST_CASE("a host that cannot write its addresses goes on, and writes them later
     CHECK(a.failure().empty());
     CHECK_FALSE(std::filesystem::exists(directory / ".addresses"));
     std::filesystem::remove(directory / ".addresses.new");
-    CHECK(test::run_until(cluster.io,
-                          [&] { return address_file::read(directory.string()).has_value(); }));
+    CHECK(test::run_until(cluster.io, [&] {
+        return address_file::from_bytes(address_file::read_bytes(directory.string()).value())
+            .has_value();
+    }));
+}
+
+TEST_CASE("a host that cannot read its addresses refuses its first log, until it can") {
+    seeded_hosts cluster;
+    adapt::asio_host& first_run = cluster.start("a");
+    add_idle_members(first_run, {"a", "b", "c"});
+    REQUIRE(first_run.learn("b", "127.0.0.1:7102"));
+    cluster.stop("a");
+
+    adapt::asio_host& a = cluster.start("a");
+    const replication::leader_follower log({.name = "a", .members = {"a", "b", "c"}});
+    const auto refused =
+        test::under({.function = "pread", .times = 1}, [&] { return a.add("log", log); });
+    REQUIRE_FALSE(refused.has_value());
+    CHECK(to_string(refused.error()).contains("/a/.addresses"));
+    add_idle_members(a, {"a", "b", "c"});
+    REQUIRE(a.learn("c", "127.0.0.1:7103"));
+    cluster.stop("a");
+    const auto bytes = address_file::read_bytes(cluster.options["a"].directory);
+    CHECK(address_file::from_bytes(bytes.value()).value().addresses.size() == 2);
+}
+
+TEST_CASE("a host opens on the port that it names, or not at all, whichever call fails") {
+    const bool is_tcp_only = GENERATE(false, true);
+    const std::size_t calls = test::fail_each_call([&](const test::fault_plan& plan) {
+        asio::io_context io;
+        // Asio throws if its event loop cannot start, so that happens before the fault.
+        const asio::ip::udp::socket unused(io);
+        const auto opened = test::under(plan, [&] {
+            return adapt::asio_host::open(
+                io, {.name = "a", .listen = "127.0.0.1:0", .tcp_only = is_tcp_only});
+        });
+        const std::string_view failed = test::system_fault::failed();
+        CAPTURE(plan.after, failed);
+        if (!opened.has_value()) {
+            CHECK_FALSE(failed.empty());
+            return;
+        }
+        CHECK_FALSE((*opened)->address().ends_with(":0"));
+        // Another free port is tried if the socket for datagrams fails.
+        CHECK((failed.empty() || !is_tcp_only));
+    });
+    CHECK(calls >= 6);
 }

@@ -21,9 +21,11 @@
 #include <coterie/adapt/posix_files.hpp>
 #include <coterie/consensus/backup_file.hpp>
 #include <coterie/consensus/restore.hpp>
+#include <coterie/core/file_system.hpp>
 
 #include "adapt/handled_node.hpp"
 #include "support/catch.hpp"
+#include "support/system_fault.hpp"
 #include "support/tally.hpp"
 #include "support/temporary_folder.hpp"
 
@@ -66,6 +68,9 @@ TEST_CASE("a handle saves a backup that only its owner may read", "[concurrent]"
     fs::create_symlink(target.path, link);
     CHECK(text_of_call(save(link)) ==
           "storage error: " + link + ": not a regular file (not applied)");
+    CHECK(test::under({.function = "lstat"}, [&] { return text_of_call(save(link)); }) ==
+          "storage error: " + link + ": " + describe(file_errc::io_error) + " (not applied)");
+    CHECK(fs::is_symlink(link));
     CHECK(text_of_call(save("")) == "storage error: the path is empty (not applied)");
     // These are more than a node may have in flight.
     for (int i = 0; i < 10; ++i)

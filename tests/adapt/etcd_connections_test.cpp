@@ -4,6 +4,7 @@
 #include <httplib.h>
 
 #include <atomic>
+#include <cerrno>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -26,6 +27,7 @@
 
 #include "adapt/etcd_servers.hpp"
 #include "support/catch.hpp"
+#include "support/system_fault.hpp"
 #include "support/temporary_folder.hpp"
 
 using namespace coterie;
@@ -152,6 +154,23 @@ TEST_CASE("A slow name delays neither other names nor the destructor", "[concurr
     caller.send("slow:1");
     CHECK(caller.ask("https://store") == "a new");
     CHECK(caller.ask("unknown:1") == "the name cannot be resolved");
+}
+
+TEST_CASE("an HTTP request that could not be stopped is not sent") {
+    httplib::Server server;
+    server.Post("/",
+                [](const httplib::Request&, httplib::Response& response) { response.body = "a"; });
+    const int port = server.bind_to_any_port("127.0.0.1");
+    const std::jthread serving([&server] { server.listen_after_bind(); });
+    callback<bool(std::string_view)> take = [](std::string_view) { return true; };
+    {
+        adapt::httplib_transport transport("127.0.0.1:" + std::to_string(port), {});
+        const auto post = [&] { return transport.post({.path = "/"}, take); };
+        CHECK(test::under({.function = "fcntl", .error = EMFILE}, post) ==
+              adapt::http_kind::unreachable);
+        CHECK(post() == adapt::http_kind::answer);
+    }
+    server.stop();
 }
 
 #ifdef CPPHTTPLIB_OPENSSL_SUPPORT

@@ -4,6 +4,7 @@
 
 #include <signal.h>
 #include <sqlite3.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -30,6 +31,7 @@
 #include "support/catch.hpp"
 #include "support/seed.hpp"
 #include "support/store_suite.hpp"
+#include "support/system_fault.hpp"
 #include "support/temporary_folder.hpp"
 
 using namespace coterie;
@@ -317,6 +319,36 @@ TEST_CASE("an SQLite store refuses a log in which a synced commit is damaged", "
     }
     unsealed[frames_end / 2] ^= std::byte{1};
     CHECK(open_with(unsealed).error().code == sqlite_errc::damaged);
+}
+
+TEST_CASE("an SQLite store takes a failed stat neither for a missing log nor for a whole file",
+          "[sqlite_store]") {
+    const test::temporary_folder folder;
+    const std::string file = file_in(folder, "copy.sqlite");
+    const std::string log = file + "-wal";
+    store_writer changes(5);
+    store running = opened(file_in(folder));
+    write_and_sync(running, changes);
+
+    // SQLite is a shared library, which has to be handed the functions that can fail.
+    sqlite3_vfs* const files = ::sqlite3_vfs_find(nullptr);
+    files->xSetSystemCall(files, "stat", reinterpret_cast<sqlite3_syscall_ptr>(&::stat));
+    files->xSetSystemCall(files, "fstat", reinterpret_cast<sqlite3_syscall_ptr>(&::fstat));
+    const bool is_emptied = GENERATE(false, true);
+    const std::size_t calls = test::fail_each_call([&](const test::fault_plan& plan) {
+        fs::copy_file(file_in(folder), file, fs::copy_options::overwrite_existing);
+        fs::copy_file(file_in(folder) + "-wal", log, fs::copy_options::overwrite_existing);
+        if (is_emptied) fs::resize_file(file, 0);
+        constexpr std::streamoff in_first_page = 100;
+        std::fstream(log, std::ios::in | std::ios::out | std::ios::binary).seekp(in_first_page)
+            << "damage";
+        const bool is_opened = test::under(plan, [&] { return store::open(file).has_value(); });
+        CAPTURE(is_emptied, plan.after, test::system_fault::failed());
+        CHECK_FALSE(is_opened);
+        CHECK(fs::exists(log));
+    });
+    files->xSetSystemCall(files, nullptr, nullptr);
+    CHECK(calls >= 4);
 }
 
 TEST_CASE("an SQLite store says why it takes a file not", "[sqlite_store]") {

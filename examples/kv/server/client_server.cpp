@@ -97,7 +97,6 @@ private:
         asio::error_code ignored;
         socket.set_option(tcp::no_delay(true), ignored);
         socket.set_option(asio::socket_base::keep_alive(true), ignored);
-        socket.non_blocking(true, ignored);
         if (shared_->clients >= max_clients_) {
             std::string refusal;
             append_error(refusal, "ERR max number of clients reached");

@@ -98,8 +98,12 @@ private:
     [[nodiscard]] result save() const {
         if (path_.empty()) return not_applied(call_errc::failed, storage, "the path is empty");
         // The new file would take the place of a device or of a link, and not go through it.
-        if (struct stat old = {}; ::lstat(path_.c_str(), &old) == 0 && !S_ISREG(old.st_mode))
-            return not_applied(call_errc::failed, storage, path_ + ": not a regular file");
+        if (struct stat old = {}; ::lstat(path_.c_str(), &old) == 0) {
+            if (!S_ISREG(old.st_mode))
+                return not_applied(call_errc::failed, storage, path_ + ": not a regular file");
+        } else if (const file_errc why = file_error(); why != file_errc::not_found) {
+            return not_applied(call_errc::failed, storage, path_ + ": " + describe(why));
+        }
         auto part = fetch_first_part();
         if (!part.has_value()) return unexpected(part.error());
         job_->number = part->number;

@@ -288,9 +288,7 @@ auto basic_asio_host<Seal>::open(asio::io_context& io, asio_host_options options
     auto bound = detail::bind(on, at, options.tcp_only);
     if (!bound.has_value())
         return fail(asio_host_errc::cannot_bind, options.listen + ": " + bound.error().message());
-    detail::asio_error_code ignored;
-    options.listen =
-        detail::endpoint_text({at.address(), bound->acceptor.local_endpoint(ignored).port()});
+    options.listen = detail::endpoint_text(bound->at);
     const bool has_free_port = at.port() == 0 && options.advertise.empty();
     if (options.advertise.empty()) options.advertise = options.listen;
     std::unique_ptr<basic_asio_host> opened(new basic_asio_host(
@@ -298,7 +296,7 @@ auto basic_asio_host<Seal>::open(asio::io_context& io, asio_host_options options
     if (!opened->alarm_->open())
         return fail(asio_host_errc::cannot_bind, "no descriptor is left for a timer");
     if (has_free_port) opened->addresses_.note_free_port();
-    if (bound->datagrams.is_open()) opened->datagrams_.open(std::move(bound->datagrams));
+    if (bound->datagrams.is_open()) opened->datagrams_.open(std::move(bound->datagrams), bound->at);
     opened->streams_.open(std::move(bound->acceptor));
     // The io_context may be running already.
     asio::post(on, [life = opened->life_] {
@@ -494,9 +492,10 @@ expected<any_record_log*, host_error> basic_asio_host<Seal>::open_log(
     asio_host_options& options = network_.options();
     if (!disk_.has_value()) disk_.emplace(options.disk_threads);
     if (options.open_log) return options.open_log(protocol_name);
-    auto log = directory_.open_log(options, protocol_name);
-    if (directory_.is_locked()) addresses_.use_directory(*disk_);
-    return log;
+    auto ready = directory_.lock_for(options, protocol_name);
+    if (ready.has_value()) ready = addresses_.use_directory(*disk_);
+    if (!ready.has_value()) return unexpected(ready.error());
+    return detail::log_directory::open_log(options, protocol_name);
 }
 
 template <packet_seal Seal>

@@ -8,6 +8,7 @@
 #include <fcntl.h>
 #include <httplib.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include <atomic>
 #include <chrono>
@@ -70,9 +71,18 @@ public:
 private:
     template <class Client>
     void prepare(Client& client);
+    /// Without a copy of its socket, a request could not be stopped. Once the library has opened that socket, it is too late
+    /// to refuse, so the descriptor for the copy is taken before.
+    bool reserve_descriptor() {
+        const std::lock_guard lock(mutex_);
+        if (!socket_.is_open()) socket_ = detail::descriptor(::socket(AF_UNIX, SOCK_STREAM, 0));
+        return socket_.is_open() && ::fcntl(socket_.get(), F_SETFD, FD_CLOEXEC) == 0;
+    }
     void know(int socket) {
         const std::lock_guard lock(mutex_);
-        socket_ = detail::descriptor(::fcntl(socket, F_DUPFD_CLOEXEC, 0));
+        // Between two open descriptors, neither call fails.
+        detail::uninterrupted([&] { return ::dup2(socket, socket_.get()); });
+        ::fcntl(socket_.get(), F_SETFD, FD_CLOEXEC);
     }
     http_kind fail(http_kind what, std::string reason) {
         last_.reason = std::move(reason);
@@ -170,6 +180,7 @@ inline http_kind httplib_transport::post(const http_message& request,
     if (client_ == nullptr) return http_kind::unreachable;
     last_ = {};
     is_stopped_ = false;
+    if (!reserve_descriptor()) return fail(http_kind::unreachable, "no descriptor is left");
     httplib::Request r;
     r.method = "POST";
     r.path = request.path;

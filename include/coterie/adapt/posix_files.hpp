@@ -96,6 +96,11 @@ namespace detail {
     return {};
 }
 
+/// Whether an error says that this process may not sync a directory, or that its file system is read-only and cannot.
+[[nodiscard]] inline bool is_closed_to_writers(int error) noexcept {
+    return error == EACCES || error == EPERM || error == EROFS || error == EINVAL;
+}
+
 /// The directory that a path is in.
 [[nodiscard]] inline std::string parent_of(std::string_view path) {
     while (path.size() > 1 && path.ends_with('/')) path.remove_suffix(1);
@@ -123,9 +128,11 @@ inline expected<void, file_errc> posix_files::take_directory(const std::string& 
     if (std::any_of(taken_.begin(), taken_.end(), is_it)) return {};
     const bool is_new = ::mkdir(directory.c_str(), 0755) == 0;
     if (!is_new && errno != EEXIST) return unexpected(detail::file_error());
-    // An earlier process may have made it and ended here. The directory around an old one may be closed to us.
-    const auto kept = sync_directory(detail::parent_of(directory));
-    if (is_new && !kept.has_value()) return kept;
+    // An earlier process may have made it and ended here, so the name of an old one is synced too.
+    const detail::descriptor parent(detail::parent_of(directory), O_RDONLY | O_DIRECTORY);
+    const bool is_kept = parent.is_open() && parent.sync();
+    if (!is_kept && (is_new || !detail::is_closed_to_writers(errno)))
+        return unexpected(detail::file_error());
     detail::descriptor opened(directory, O_RDONLY | O_DIRECTORY);
     if (!opened.is_open() || ::flock(opened.get(), LOCK_EX | LOCK_NB) != 0)
         return unexpected(detail::file_error());

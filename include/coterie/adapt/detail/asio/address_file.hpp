@@ -56,7 +56,7 @@ struct address_setup {
 /// Why the file gives no addresses.
 enum class address_file_problem : std::uint8_t {
     unusable,  ///< It is missing or damaged, and may be replaced.
-    foreign,   ///< It cannot be read, or a later release wrote it. It must stay as it is.
+    foreign,   ///< A later release wrote it. It must stay as it is.
 };
 
 /// The content of the file.
@@ -116,19 +116,19 @@ struct address_file {
         return file;
     }
 
-    /// Reads the file of a directory.
-    [[nodiscard]] static expected<address_file, address_file_problem> read(
+    /// Returns the bytes of a directory's file, and none if it is missing.
+    [[nodiscard]] static expected<std::vector<std::byte>, file_errc> read_bytes(
         const std::string& directory) {
         std::vector<std::byte> bytes;
         std::array<std::byte, 4096> part{};
         while (bytes.size() <= decode_limits().max_bytes) {
             const auto size = posix_files().read(path_in(directory), bytes.size(), part);
             if (!size.has_value() && size.error() != file_errc::not_found)
-                return unexpected(address_file_problem::foreign);
+                return unexpected(size.error());
             if (size.value_or(0) == 0) break;
             writer(bytes).raw(std::span(part).first(*size));
         }
-        return from_bytes(bytes);
+        return bytes;
     }
 
     /// Replaces the file of a directory atomically, and waits for the disk. Returns: whether it is durable.
@@ -144,8 +144,7 @@ struct address_file {
 
     friend bool operator==(const address_file&, const address_file&) = default;
 
-private:
-    static std::string path_in(const std::string& directory) {
+    [[nodiscard]] static std::string path_in(const std::string& directory) {
         return (directory + '/').append(name);
     }
 };

@@ -35,6 +35,8 @@
 #include <coterie/adapt/detail/asio/stream_links.hpp>
 #include <coterie/adapt/packet_seal.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
+#include <coterie/core/host_status.hpp>
 #include <coterie/core/protocol.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
@@ -51,7 +53,9 @@ public:
     /// Tells that the system has chosen the port of this node's address.
     void note_free_port() noexcept { has_free_port_ = true; }
     /// Keeps the addresses of members in the directory from now on. Requires: the host has locked it.
-    void use_directory(asio::thread_pool& disk) { saved_.open(disk, has_free_port_); }
+    [[nodiscard]] expected<void, host_error> use_directory(asio::thread_pool& disk) {
+        return saved_.open(disk, has_free_port_);
+    }
     /// Returns whether no address is being written to the directory.
     [[nodiscard]] bool is_idle() const noexcept { return saved_.is_idle(); }
 

@@ -26,6 +26,7 @@
 
 #if COTERIE_DETAIL_LINUX
 #include <sys/timerfd.h>
+#include <unistd.h>
 
 #include <cstddef>
 #include <cstdint>
@@ -62,6 +63,7 @@ public:
         if (fd < 0) return false;
         asio_error_code error;
         descriptor_.assign(fd, error);
+        if (error) ::close(fd);
         return !error;
     }
 
@@ -74,6 +76,7 @@ public:
         itimerspec setting{};
         setting.it_value.tv_sec = whole.count();
         setting.it_value.tv_nsec = static_cast<std::int32_t>((t - whole).count());
+        // It fails only for an invalid argument.
         ::timerfd_settime(descriptor_.native_handle(), TFD_TIMER_ABSTIME, &setting, nullptr);
     }
 

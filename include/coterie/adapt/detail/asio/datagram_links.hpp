@@ -67,9 +67,9 @@ public:
     explicit datagram_links(network<Seal>& net) : net_(net) {}
 
     /// Takes a bound socket, to send by.
-    void open(udp_socket socket) {
+    void open(udp_socket socket, const udp::endpoint& at) {
         socket_ = std::make_shared<datagram_socket>(
-            std::move(socket),
+            std::move(socket), at,
             [this](const udp::endpoint& from, std::span<const std::byte> packet) {
                 receive({.at = from}, packet);
             });

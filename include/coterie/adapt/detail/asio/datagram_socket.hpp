@@ -32,14 +32,13 @@ class datagram_socket : public std::enable_shared_from_this<datagram_socket> {
 public:
     using arrived = callback<void(const udp::endpoint&, std::span<const std::byte>)>;
 
-    /// Takes a bound socket.
-    datagram_socket(udp_socket socket, arrived on_packet)
+    /// Takes a socket that is bound to `at`.
+    datagram_socket(udp_socket socket, const udp::endpoint& at, arrived on_packet)
         : socket_(std::move(socket)), on_packet_(std::move(on_packet)) {
         asio_error_code ignored;  // the system may allow less
         socket_.set_option(asio::socket_base::receive_buffer_size(1 << 21), ignored);
         socket_.set_option(asio::socket_base::send_buffer_size(1 << 21), ignored);
-        socket_.non_blocking(true, ignored);
-        is_v6_ = socket_.local_endpoint(ignored).address().is_v6();
+        is_v6_ = at.address().is_v6();
     }
 
     /// Begins to receive.

@@ -79,7 +79,7 @@ public:
     void receive() {
         asio_error_code ignored;
         socket_.set_option(asio::ip::tcp::no_delay(true), ignored);
-        socket_.non_blocking(true, ignored);
+        // This fails if the peer has reset the connection, which the read then reports.
         const auto remote = socket_.remote_endpoint(ignored);
         remote_ = {remote.address(), remote.port()};
         is_connected_ = true;

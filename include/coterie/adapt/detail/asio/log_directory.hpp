@@ -47,18 +47,19 @@ public:
 /// Locks the host's directory when the first log is opened, and holds it until the host ends.
 class log_directory {
 public:
-    /// Opens the log of a protocol, made by `new`.
-    [[nodiscard]] expected<any_record_log*, host_error> open_log(const asio_host_options& options,
-                                                                 const std::string& protocol_name);
-    [[nodiscard]] bool is_locked() const noexcept { return is_locked_; }
+    /// Locks the directory, if it can hold the log of this protocol.
+    [[nodiscard]] expected<void, host_error> lock_for(const asio_host_options& options,
+                                                      const std::string& protocol_name);
+    /// Opens the log of a protocol, made by `new`. Requires: `lock_for` has succeeded.
+    [[nodiscard]] static expected<any_record_log*, host_error> open_log(
+        const asio_host_options& options, const std::string& protocol_name);
 
 private:
     posix_files files_;
-    bool is_locked_ = false;
 };
 
-inline expected<any_record_log*, host_error> log_directory::open_log(
-    const asio_host_options& options, const std::string& protocol_name) {
+inline expected<void, host_error> log_directory::lock_for(const asio_host_options& options,
+                                                          const std::string& protocol_name) {
     if (options.directory.empty())
         return unexpected(host_error{host_errc::no_storage, protocol_name});
     if (protocol_name.front() == '.' || protocol_name.find('/') != std::string::npos)
@@ -68,7 +69,11 @@ inline expected<any_record_log*, host_error> log_directory::open_log(
         return unexpected(storage_error({.code = record_log_errc::files_failed,
                                          .file = options.directory,
                                          .cause = taken.error()}));
-    is_locked_ = true;
+    return {};
+}
+
+inline expected<any_record_log*, host_error> log_directory::open_log(
+    const asio_host_options& options, const std::string& protocol_name) {
     auto files = std::make_unique<posix_files>();
     record_log_options deferred = options.log;
     deferred.defer_repair = true;

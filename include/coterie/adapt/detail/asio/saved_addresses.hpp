@@ -25,6 +25,9 @@
 #include <coterie/adapt/detail/asio/network.hpp>
 #include <coterie/adapt/packet_seal.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
+#include <coterie/core/host_status.hpp>
+#include <coterie/core/record_log_error.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
@@ -38,17 +41,25 @@ public:
     ~saved_addresses() { *is_destroyed_ = true; }
 
     /// Reads the file once, and gives its addresses to the network. Requires: the host has locked its directory.
-    void open(asio::thread_pool& disk, bool has_free_port) {
-        if (std::exchange(is_open_, true)) return;
+    [[nodiscard]] expected<void, host_error> open(asio::thread_pool& disk, bool has_free_port) {
+        if (is_open_) return {};
         const auto& options = net_.options();
-        const auto found = address_file::read(options.directory);
-        if (!found.has_value() && found.error() == address_file_problem::foreign) return;
+        const auto bytes = address_file::read_bytes(options.directory);
+        // Without the addresses, a node may know no other, and then acts as a cluster of one.
+        if (!bytes.has_value())
+            return unexpected(storage_error({.code = record_log_errc::files_failed,
+                                             .file = address_file::path_in(options.directory),
+                                             .cause = bytes.error()}));
+        is_open_ = true;
+        const auto found = address_file::from_bytes(*bytes);
+        if (!found.has_value() && found.error() == address_file_problem::foreign) return {};
         disk_ = &disk;
         file_.setup = address_setup::of(options);
         // A file that does not count stays until this start has an address to save. A start with a mistyped option meets
         // nobody, and so leaves the file for the next one.
         if (found.has_value() && found->counts_for(options, has_free_port)) adopt(*found);
         upkeep(boottime_clock::now());
+        return {};
     }
 
     /// Returns whether the nodes of the file know this node by an address that it no longer has.

@@ -77,11 +77,17 @@ asio_error_code adopt(Socket& socket, const typename Socket::protocol_type& prot
     never_signal_broken_pipe(fd);
     asio_error_code error;
     socket.assign(protocol, fd, error);
-    if (error) ::close(fd);
+    if (error) {
+        ::close(fd);
+        return error;
+    }
+    // A write that blocks would stop the event loop.
+    socket.non_blocking(true, error);
+    if (asio_error_code ignored; error) socket.close(ignored);
     return error;
 }
 
-/// Opens a closed socket or acceptor with close-on-exec.
+/// Opens a closed socket or acceptor with close-on-exec. Its calls do not block.
 template <class Socket>
 asio_error_code open_socket(Socket& socket, const typename Socket::protocol_type& protocol) {
 #if COTERIE_DETAIL_LINUX
@@ -97,7 +103,6 @@ template <class Acceptor>
 asio_error_code listen_at(Acceptor& acceptor, const asio::ip::tcp::endpoint& at) {
     asio_error_code error = open_socket(acceptor, at.protocol());
     if (!error) acceptor.set_option(asio::socket_base::reuse_address(true), error);
-    if (!error) acceptor.non_blocking(true, error);
     if (!error) acceptor.bind(at, error);
     if (!error) acceptor.listen(asio::socket_base::max_listen_connections, error);
     return error;
@@ -123,6 +128,7 @@ asio_error_code accept_socket(Acceptor& acceptor, Socket& socket) {
 struct bound_sockets {
     tcp_acceptor acceptor;
     udp_socket datagrams;
+    udp::endpoint at;
 };
 
 /// Binds both, or only the acceptor. Port 0 stands for one that is free for both.
@@ -132,13 +138,13 @@ struct bound_sockets {
     constexpr int tries = 16;
     asio_error_code error;
     for (int i = 0; i < tries; ++i) {
-        bound_sockets bound{tcp_acceptor(on), udp_socket(on)};
+        bound_sockets bound{tcp_acceptor(on), udp_socket(on), at};
         error = listen_at(bound.acceptor, {at.address(), at.port()});
+        if (!error) bound.at.port(bound.acceptor.local_endpoint(error).port());
         if (error) break;
         if (is_tcp_only) return bound;
-        const udp::endpoint chosen(at.address(), bound.acceptor.local_endpoint(error).port());
-        if (!error) error = open_socket(bound.datagrams, chosen.protocol());
-        if (!error) bound.datagrams.bind(chosen, error);
+        error = open_socket(bound.datagrams, at.protocol());
+        if (!error) bound.datagrams.bind(bound.at, error);
         if (!error) return bound;
         if (at.port() != 0) break;
     }

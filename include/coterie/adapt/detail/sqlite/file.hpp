@@ -139,8 +139,8 @@ private:
         if (!query || query.step() != SQLITE_ROW) return std::nullopt;
         return static_cast<int>(query.number(0));
     }
-    [[nodiscard]] bool is_empty() const noexcept;
-    [[nodiscard]] bool has_log() const;
+    [[nodiscard]] expected<bool, sqlite_error> is_empty() const;
+    [[nodiscard]] expected<bool, sqlite_error> has_log() const;
     outcome connect();
     outcome configure();
     outcome identify(const sqlite_schema& schema);
@@ -197,28 +197,38 @@ inline auto sqlite_file::connect() -> outcome {
                                               settings_.access == sqlite_access::with_readers);
     if (result == SQLITE_READONLY) return fail(sqlite_errc::read_only, "");
     if (result != SQLITE_OK) return fail(result);
-    had_log_ = settings_.access == sqlite_access::reader || has_log();
+    const auto found_log = settings_.access == sqlite_access::reader ? true : has_log();
+    had_log_ = found_log.value_or(true);
     // A refused file keeps its log. A log that this process has made is empty, and must go.
     connection_.keep_log(had_log_);
+    if (!found_log.has_value()) return unexpected(found_log.error());
+    if (!had_log_) return {};
     // SQLite would remove the log of an empty file.
-    if (had_log_ && is_empty())
-        return fail(sqlite_errc::damaged, "it is empty, and its write-ahead log is not");
+    const auto empty = is_empty();
+    if (!empty.has_value()) return unexpected(empty.error());
+    if (*empty) return fail(sqlite_errc::damaged, "it is empty, and its write-ahead log is not");
     return {};
 }
 
-inline bool sqlite_file::has_log() const {
+inline expected<bool, sqlite_error> sqlite_file::has_log() const {
     sqlite3_vfs* const files = ::sqlite3_vfs_find(vfs());
     // The log is beside the target of a symbolic link.
     const std::string name = ::sqlite3_db_filename(connection_.get(), "main") + std::string("-wal");
     int exists = 0;
-    return files->xAccess(files, name.c_str(), SQLITE_ACCESS_EXISTS, &exists) == SQLITE_OK &&
-           exists != 0;
+    errno = 0;
+    const int result = files->xAccess(files, name.c_str(), SQLITE_ACCESS_EXISTS, &exists);
+    // On Unix, SQLite takes each error of stat for a missing file.
+    if (result != SQLITE_OK || (exists == 0 && errno != 0 && errno != ENOENT))
+        return fail(sqlite_errc::cannot_open, "cannot tell whether it has a write-ahead log");
+    return exists != 0;
 }
 
-inline bool sqlite_file::is_empty() const noexcept {
+inline expected<bool, sqlite_error> sqlite_file::is_empty() const {
     sqlite3_file* const file = connection_.file();
     sqlite3_int64 size = 0;
-    return file != nullptr && file->pMethods->xFileSize(file, &size) == SQLITE_OK && size == 0;
+    if (file == nullptr || file->pMethods->xFileSize(file, &size) != SQLITE_OK)
+        return fail(sqlite_errc::cannot_open, "cannot read its size");
+    return size == 0;
 }
 
 inline auto sqlite_file::configure() -> outcome {
@@ -308,7 +318,9 @@ inline auto sqlite_file::create(const sqlite_schema& schema) -> outcome {
         result =
             ::sqlite3_file_control(connection_.get(), "main", SQLITE_FCNTL_RESERVE_BYTES, &reserve);
     }
-    if (result == SQLITE_OK && schema.shrinks && is_empty())
+    const auto empty = is_empty();
+    if (!empty.has_value()) return unexpected(empty.error());
+    if (result == SQLITE_OK && schema.shrinks && *empty)
         result = run("PRAGMA auto_vacuum = INCREMENTAL");
     if (result == SQLITE_OK) result = run("BEGIN EXCLUSIVE");
     for (const char* const table : schema.tables)
