@@ -17,6 +17,7 @@
 #include <vector>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/high_water_mark.hpp>
 #include <coterie/core/sleeper.hpp>
 #include <coterie/id/clock_policy.hpp>
 #include <coterie/id/generate.hpp>
@@ -93,7 +94,8 @@ void measure_next_n(const char* name, bench::beside floor, Arguments... argument
 template <class Clock>
 void measure_blocks(const char* name, std::size_t size) {
     measure(name, at_most(precise, 1. / 30), [size](benchmark::State& state) {
-        id::snowflake_generator<burst_layout, Clock> ids(id::static_lease(1));
+        id::snowflake_generator<burst_layout, Clock> ids(id::static_lease(1), {}, {},
+                                                         coterie::no_mark());
         id::snowflake_block<burst_layout> block;
         for (auto _ : state) {
             auto next = block.next();
@@ -112,7 +114,7 @@ double filled_slots(std::size_t threads) {
     using layout = id::layouts::discord;
     constexpr std::size_t slots = 4096;
     constexpr std::size_t milliseconds = 200;
-    id::snowflake_generator<layout> ids(id::static_lease(3));
+    id::snowflake_generator ids(layout{}, id::static_lease(3), coterie::no_mark());
     std::vector<std::vector<id::snowflake<layout>>> made(threads);
     std::vector<std::thread> running;
     for (auto& mine : made) {
@@ -197,9 +199,10 @@ void measure_sustained(const char* name, std::size_t threads) {
 
     const id::static_lease worker(1);
     measure_next<id::snowflake_generator<burst_layout>>("snowflake_next", at_most(precise_cas, 1.2),
-                                                        worker);
+                                                        burst_layout{}, worker, coterie::no_mark());
     measure_next<id::snowflake_generator<burst_layout, coarse_clock>>(
-        "snowflake_next_coarse", at_most(coarse_cas, 1.5), worker);
+        "snowflake_next_coarse", at_most(coarse_cas, 1.5), burst_layout{}, worker,
+        coterie::no_mark());
     measure_blocks<coterie::system_clock>("snowflake_reserve_1024", 1024);
     measure_blocks<coarse_clock>("snowflake_reserve_256_coarse", 256);
     measure_sustained("snowflake_sustained", 1);

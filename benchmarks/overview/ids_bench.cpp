@@ -17,6 +17,7 @@
 #include <benchmark/benchmark.h>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/high_water_mark.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/core/text.hpp>
 #include <coterie/id/generate.hpp>
@@ -91,7 +92,8 @@ void add_shared_snowflake_row() {
     const char* const baseline =
         "Snowflake: generate, 2 threads, baseline: clock read, atomic write";
     const auto generate = [](benchmark::State& state) {
-        id::snowflake_generator<bench::burst_layout> generator(id::static_lease(1));
+        id::snowflake_generator generator(bench::burst_layout{}, id::static_lease(1),
+                                          coterie::no_mark());
         beside_a_thread(state, [&] { return generator.next().value(); });
     };
     const auto plain_generate = [](benchmark::State& state) {
@@ -104,7 +106,8 @@ void add_shared_snowflake_row() {
 
 void add_snowflake_rows() {
     const auto generate = [](benchmark::State& state) {
-        id::snowflake_generator<bench::burst_layout> generator(id::static_lease(1));
+        id::snowflake_generator generator(bench::burst_layout{}, id::static_lease(1),
+                                          coterie::no_mark());
         each_call([&](std::size_t) { return generator.next().value(); })(state);
     };
     const auto plain_generate = [](benchmark::State& state) {

@@ -4,6 +4,7 @@
 #include <cstdio>
 
 #include <coterie/adapt/file_mark.hpp>
+#include <coterie/core/filtered_clock.hpp>
 #include <coterie/core/text.hpp>
 #include <coterie/id/generate.hpp>
 #include <coterie/id/layouts.hpp>
@@ -35,8 +36,9 @@ int main() {
         return 1;
     }
 
-    id::snowflake_generator ids(id::layouts::twitter{}, id::static_lease(3),
-                                adapt::file_mark(path));
+    // The filter keeps one wrong reading of the clock out of the mark.
+    id::snowflake_generator ids(filtered_clock{}, id::layouts::twitter{},
+                                id::static_lease(3), adapt::file_mark(path));
     const auto order = ids.next();
 
     // This line only lets the example run again.

@@ -10,6 +10,7 @@
 
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/high_water_mark.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/id/layout.hpp>
@@ -143,6 +144,7 @@ TEST_CASE("a host on sockets gives the machine's time and entropy, and shares it
     CHECK(node.random()() == untouched());
 
     const id::static_lease worker(1);
-    CHECK(id::snowflake_generator<century>(worker).next().value().sequence() == 0);
-    CHECK(id::snowflake_generator(node, century(), worker).next().value().sequence() == 1);
+    CHECK(id::snowflake_generator(century(), worker, no_mark()).next().value().sequence() == 0);
+    CHECK(id::snowflake_generator(node, century(), worker, no_mark()).next().value().sequence() ==
+          1);
 }

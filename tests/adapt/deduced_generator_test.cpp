@@ -7,7 +7,9 @@
 
 #include <coterie/adapt/file_mark.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/filtered_clock.hpp>
 #include <coterie/core/high_water_mark.hpp>
+#include <coterie/core/test_environment.hpp>
 #include <coterie/id/error.hpp>
 #include <coterie/id/layouts.hpp>
 #include <coterie/id/lease.hpp>
@@ -25,6 +27,9 @@ struct deduced_layout : id::layouts::twitter {};
 
 template <class Lease, class Mark>
 using generator_of = id::snowflake_generator<deduced_layout, system_clock, Lease, Mark>;
+
+template <class Mark>
+constexpr bool is_made_by_braces = requires(void (*take)(Mark)) { take({}); };
 
 }  // namespace
 
@@ -68,4 +73,39 @@ TEST_CASE("a deduced generator shares a lease and a mark that hold state") {
     const auto made = ids.next().value();
     CHECK(made.node() == 5);
     CHECK(mark.load().value() > made.timestamp());
+}
+
+TEST_CASE("a clock before the layout is owned if it is a temporary, and shared otherwise") {
+    filtered_clock named;
+    const id::snowflake_generator sharing(named, deduced_layout{}, id::static_lease(5),
+                                          memory_mark());
+    const id::snowflake_generator owning(filtered_clock{}, deduced_layout{}, id::static_lease(6),
+                                         memory_mark());
+    STATIC_REQUIRE(std::is_same_v<decltype(sharing),
+                                  const id::snowflake_generator<deduced_layout, filtered_clock<>&,
+                                                                id::static_lease, memory_mark>>);
+    STATIC_REQUIRE(std::is_same_v<decltype(owning),
+                                  const id::snowflake_generator<deduced_layout, filtered_clock<>,
+                                                                id::static_lease, memory_mark>>);
+    STATIC_REQUIRE_FALSE(is_made_by_braces<no_mark>);
+    STATIC_REQUIRE(is_made_by_braces<memory_mark>);
+}
+
+TEST_CASE("a filter keeps one wrong reading out of the mark") {
+    test_environment env(1);
+    memory_mark plain_mark;
+    memory_mark filtered_mark;
+    id::snowflake_generator plain(env, deduced_layout{}, id::static_lease(1), plain_mark);
+    id::snowflake_generator filtered(filtered_clock{env}, deduced_layout{}, id::static_lease(2),
+                                     filtered_mark);
+    constexpr std::chrono::days year(365);
+    env.step_wall_clock(year);
+    REQUIRE(plain.next().has_value());
+    REQUIRE(filtered.next().has_value());
+    env.step_wall_clock(-year);
+
+    CHECK(plain_mark.load().value() > env.wall_now() + year);
+    CHECK(plain.next().error().code == id::id_errc::clock_regressed);
+    CHECK(filtered_mark.load().value() < env.wall_now() + std::chrono::seconds(2));
+    CHECK(filtered.next().has_value());
 }

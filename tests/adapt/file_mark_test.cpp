@@ -383,13 +383,12 @@ TEST_CASE("generators that share a file never lower its mark") {
     manual_clock behind(day);
     using generator = id::snowflake_generator<id::layouts::discord, manual_clock&, id::static_lease,
                                               file_mark, test::no_sleeper>;
-    generator first(id::static_lease(3), {}, ahead, mark);
     generator second(id::static_lease(4), {}, behind, mark);
     causality::hybrid_logical_clock<manual_clock&, file_mark> owned({}, behind, mark);
     causality::atomic_hybrid_logical_clock<manual_clock&, const file_mark&> shared({}, behind,
                                                                                    mark);
 
-    const auto last = first.next().value();
+    const auto last = generator(id::static_lease(3), {}, ahead, mark).next().value();
     REQUIRE(second.next().has_value());
     CHECK(mark.load().value() > last.timestamp());
     REQUIRE(owned.now().has_value());

@@ -3,8 +3,10 @@
 // Several processes with Snowflake generators on one file_mark. Each has a manual clock, so that all of them run
 // through the same milliseconds.
 
+#include <fcntl.h>
 #include <pthread.h>
 #include <signal.h>
+#include <sys/file.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/types.h>
@@ -12,9 +14,11 @@
 #include <unistd.h>
 
 #include <array>
+#include <cerrno>
 #include <chrono>
 #include <cstdint>
 #include <cstring>
+#include <deque>
 #include <filesystem>
 #include <fstream>
 #include <functional>
@@ -25,11 +29,13 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/adapt/detail/posix/descriptor.hpp>
 #include <coterie/adapt/file_mark.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/high_water_mark.hpp>
 #include <coterie/core/random.hpp>
+#include <coterie/core/test_environment.hpp>
 #include <coterie/id/clock_policy.hpp>
 #include <coterie/id/detail/lock_number.hpp>
 #include <coterie/id/error.hpp>
@@ -41,6 +47,7 @@
 #include "support/catch.hpp"
 #include "support/clocks.hpp"
 #include "support/seed.hpp"
+#include "support/system_fault.hpp"
 #include "support/temporary_folder.hpp"
 
 using namespace coterie;
@@ -151,6 +158,11 @@ bool is_locked_out(const attempt& made) {
     return made.id == 0 && made.error == id_errc::worker_in_use;
 }
 
+using on_machine = id::snowflake_generator<twitter, system_clock, id::static_lease, file_mark>;
+
+/// Returns the time at which an instance has reached the mark.
+milliseconds after(const file_mark& mark) { return mark.load().value() - first_instant; }
+
 struct invoices : twitter {};
 
 /// Calls a function before each write, and another one after it.
@@ -225,11 +237,11 @@ TEST_CASE("next waits for the process that has the mark, at most max_wait") {
 TEST_CASE("the last generator of a process frees the mark, and leaves no file") {
     const mark_in_folder shared;
     {
-        std::optional<instance<>> kept(std::in_place, shared.mark);
-        std::optional<instance<>> brief(std::in_place, shared.mark);
+        std::optional<on_machine> kept(std::in_place, twitter{}, id::static_lease(3), shared.mark);
+        std::optional<on_machine> brief(std::in_place, twitter{}, id::static_lease(3), shared.mark);
         const other_process other(shared.mark);
-        CHECK(kept->at({}).id != 0);
-        CHECK(brief->at({}).id != 0);
+        CHECK(kept->next().has_value());
+        CHECK(brief->next().has_value());
         brief.reset();
         // A backup opens and closes every file, which would end a lock of fcntl.
         for (const auto& file : fs::directory_iterator(shared.folder.path())) {
@@ -237,10 +249,24 @@ TEST_CASE("the last generator of a process frees the mark, and leaves no file") 
         }
         CHECK(is_locked_out(other.at({})));
         kept.reset();
-        CHECK(other.at({}).id != 0);
+        CHECK(other.at(after(shared.mark)).id != 0);
     }
-    CHECK(instance(shared.mark).at({}).id != 0);
+    CHECK(instance(shared.mark).at(after(shared.mark)).id != 0);
     CHECK(std::distance(fs::directory_iterator(shared.folder.path()), {}) == 1);
+}
+
+TEST_CASE(
+    "a generator with a sequence of its own shares its worker id with no other of its process") {
+    const mark_in_folder shared;
+    std::optional<instance<>> first(std::in_place, shared.mark);
+    instance second(shared.mark);
+    const std::uint64_t last = first->at({}).id;
+    CHECK(last != 0);
+    CHECK(is_locked_out(second.at({})));
+    CHECK(on_machine(twitter{}, id::static_lease(3), shared.mark).try_next().error().code ==
+          id_errc::worker_in_use);
+    first.reset();
+    CHECK(second.at({}).id > last);
 }
 
 TEST_CASE("a generator that adopts another worker id frees the old one") {
@@ -423,4 +449,90 @@ TEST_CASE("every compiler and release names the lock of a worker alike") {
     STATIC_REQUIRE(lock_number<invoices>({.worker = 3}) == 1047033194264154146U);
     STATIC_REQUIRE(lock_number<id::layouts::js_safe53_since<1000>>({.worker = 3}) ==
                    2893399083041355487U);
+}
+
+TEST_CASE("no failed call lets a second process in") {
+    const mark_in_folder shared;
+    const other_process first(shared.mark);
+    REQUIRE(first.at({}).id != 0);
+    const auto try_second = [&] { return instance(shared.mark).at({}); };
+    const std::size_t calls = test::fail_each_call([&](const test::fault_plan& plan) {
+        const attempt made = test::under(plan, try_second);
+        CAPTURE(plan.after, test::system_fault::failed());
+        CHECK(made.id == 0);
+        CHECK(is_locked_out(try_second()));
+    });
+    CHECK(calls >= 10);
+
+    const auto flock_fails_with = [&](int error) {
+        return test::under({.function = "flock", .error = error}, try_second);
+    };
+    // An SMB share reports a held lock so.
+    CHECK(is_locked_out(flock_fails_with(EACCES)));
+    for (const int error : {ENOLCK, EBADF, EINVAL, EIO, ENOMEM}) {
+        CAPTURE(error);
+        CHECK(flock_fails_with(error).error == id_errc::mark_failed);
+    }
+    CHECK(
+        is_locked_out(test::under({.function = "flock", .error = EINTR, .times = 3}, try_second)));
+}
+
+TEST_CASE("a mark works on a file system without locks") {
+    const mark_in_folder shared;
+    const test::system_fault fault({.function = "flock", .error = GENERATE(ENOSYS, EOPNOTSUPP)});
+    const std::uint64_t last = instance(shared.mark).at(milliseconds(10)).id;
+    CHECK(last != 0);
+    CHECK(instance(shared.mark).at({}).id > last);
+}
+
+TEST_CASE("a restart repeats no id, whichever call of a generator on the same mark has failed") {
+    const std::size_t calls = test::fail_each_call([&](const test::fault_plan& plan) {
+        const mark_in_folder shared;
+        const std::uint64_t last = instance(shared.mark).at(milliseconds(0)).id;
+        instance behind(shared.mark, {.worker = 4});
+        const std::uint64_t latest = instance(shared.mark).at(milliseconds(5000)).id;
+        REQUIRE(latest > last);
+        const attempt made = test::under(plan, [&] { return behind.at(milliseconds(100)); });
+        CAPTURE(plan.after, test::system_fault::failed());
+        CHECK((made.id != 0 || !test::system_fault::failed().empty()));
+        CHECK(behind.at(milliseconds(100)).id != 0);
+        CHECK(instance(shared.mark).at({}).id > latest);
+    });
+    CHECK(calls >= 10);
+}
+
+TEST_CASE("a paused writer of the mark makes next wait for at most max_wait") {
+    const mark_in_folder shared;
+    // A process that is paused in its write holds this lock.
+    std::optional<adapt::detail::descriptor> paused(std::in_place, shared.mark.path() + ".new",
+                                                    O_WRONLY | O_CREAT);
+    REQUIRE(::flock(paused->get(), LOCK_EX) == 0);
+    test_environment env(1);
+    id::snowflake_generator ids(env, twitter{}, id::static_lease(3), shared.mark);
+    {
+        const test::system_fault counted({.function = "flock", .times = 0});
+        CHECK(ids.try_next().error().code == id_errc::mark_busy);
+        CHECK(test::system_fault::calls() == 1);
+    }
+    CHECK(ids.next().error().code == id_errc::mark_busy);
+    CHECK(env.elapsed() == id::clock_policy().max_wait);
+    CHECK(shared.mark.store_at_least({}, milliseconds(5)) == unexpected(mark_errc::busy));
+
+    paused.reset();
+    CHECK(ids.next().has_value());
+}
+
+TEST_CASE("a generator makes as many calls of the system beside a hundred others as alone") {
+    const mark_in_folder shared;
+    const auto calls_of_one = [&] {
+        const test::system_fault counted({.times = 0});
+        (void)instance(shared.mark, {.worker = 1000});
+        return test::system_fault::calls();
+    };
+    const std::size_t alone = calls_of_one();
+    CHECK(alone > 0);
+    std::deque<instance<>> others;
+    for (std::uint64_t worker = 0; worker < 100; ++worker)
+        others.emplace_back(shared.mark, id::worker_lease{.worker = worker});
+    CHECK(calls_of_one() == alone);
 }

@@ -4,19 +4,22 @@
 
 #include <coterie/core/clock.hpp>
 #include <coterie/core/entropy.hpp>
+#include <coterie/core/filtered_clock.hpp>
+#include <coterie/core/high_water_mark.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/core/sleeper.hpp>
 #include <coterie/core/test_environment.hpp>
+#include <coterie/id/layouts.hpp>
+#include <coterie/id/lease.hpp>
+#include <coterie/id/snowflake_generator.hpp>
 #include <coterie/id/ulid_generator.hpp>
 #include <coterie/retry/attempt.hpp>
 
 #if COTERIE_MUST_FAIL
 #include <coterie/causality/bounded_clock.hpp>
 #include <coterie/causality/hybrid_logical_clock.hpp>
-#include <coterie/core/filtered_clock.hpp>
-#include <coterie/core/high_water_mark.hpp>
-#include <coterie/id/layouts.hpp>
-#include <coterie/id/snowflake_generator.hpp>
+#include <coterie/core/any_environment.hpp>
+#include <coterie/core/system_environment.hpp>
 #include <coterie/id/uuid_v7_generator.hpp>
 #endif
 
@@ -36,7 +39,25 @@ void sleepers(manual_steady_clock& clock, test_environment& env, rng& random) {
     [[maybe_unused]] const retry::retry_environment whole{env, env, env};
 }
 
+void chosen_marks(test_environment& env, id::static_lease worker, id::renewable_lease& expiring) {
+    using id::layouts::twitter;
+    const id::snowflake_generator in_test(env, twitter{}, worker);
+    const id::snowflake_generator filtered_in_test(filtered_clock{env}, twitter{}, worker);
+    const id::snowflake_generator at_risk(twitter{}, worker, no_mark());
+    const id::snowflake_generator<twitter, system_clock, id::renewable_lease&> leased(expiring);
+}
+
 #if COTERIE_MUST_FAIL
+void omitted_marks(id::static_lease worker, any_environment erased, manual_clock& manual) {
+    using id::layouts::twitter;
+    const id::snowflake_generator<twitter, coarse_clock> plain(worker);  // error: pass no_mark() as the mark
+    const id::snowflake_generator<twitter, manual_clock&> own(worker, {}, manual);  // error: pass no_mark() as the mark
+    const id::snowflake_generator filtered(filtered_clock{}, twitter{}, worker);  // error: pass no_mark() as the mark
+    const id::snowflake_generator deduced(id::layouts::discord{}, worker);  // error: pass no_mark() as the mark
+    const id::snowflake_generator in_any(erased, twitter{}, worker);  // error: pass no_mark() as the mark
+    const id::snowflake_generator on_machine(system_environment(), twitter{}, worker);  // error: pass no_mark() as the mark
+}
+
 void copies(manual_clock& clock, manual_steady_clock& steady, seeded_entropy& entropy, memory_mark& mark,
             causality::manual_clock_error& error) {
     const id::ulid_generator ulids({}, clock);  // error: Use coterie::test_environment, or a reference
@@ -59,7 +80,7 @@ struct orders : id::layouts::twitter {
 };
 
 void first_guess() {
-    id::snowflake_generator<orders>(id::static_lease(1)).next().value();
+    id::snowflake_generator(orders{}, id::static_lease(1), no_mark()).next().value();
 }
 
 void without_a_datacenter() {

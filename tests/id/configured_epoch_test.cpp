@@ -2,6 +2,7 @@
 #include <chrono>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/high_water_mark.hpp>
 #include <coterie/core/test_environment.hpp>
 #include <coterie/id/error.hpp>
 #include <coterie/id/layout.hpp>
@@ -43,7 +44,7 @@ TEST_CASE("a layout counts from its configured epoch") {
     for (int i = 0; i < 7; ++i) CHECK(ids.next().value() < wanted);
     CHECK(ids.next().value() == wanted);
 
-    id::snowflake_generator<orders> on_this_machine(id::static_lease(32));
+    id::snowflake_generator on_this_machine(orders{}, id::static_lease(32), no_mark());
     CHECK(wanted < on_this_machine.next().value());
 }
 

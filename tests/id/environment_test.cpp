@@ -145,7 +145,8 @@ TEST_CASE("generators on a filter take their entropy and their waits from its en
 
     const test_environment env(1);
     filter clock(env);
-    id::snowflake_generator<id::layouts::twitter, filter&> ids(id::static_lease(3), {}, clock);
+    id::snowflake_generator<id::layouts::twitter, filter&> ids(id::static_lease(3), {}, clock,
+                                                               no_mark());
     for (int i = 0; i <= 4096; ++i) REQUIRE(ids.next().has_value());
     CHECK(env.elapsed() == std::chrono::milliseconds(1));
 }

@@ -158,7 +158,7 @@ TEMPLATE_TEST_CASE("every id is of the lease in force, below the mark in force, 
 TEST_CASE("adopt gives up neither the unit nor its numbers") {
     manual_clock clock(some_day);
     id::snowflake_generator<test::tiny, manual_clock&, id::static_lease, no_mark, test::no_sleeper>
-        ids(id::static_lease(1), {}, clock);
+        ids(id::static_lease(1), {}, clock, no_mark());
     CHECK(ids.next().value().sequence() == 0);
     for (std::uint64_t n = 1; n < 4; ++n) {
         REQUIRE(ids.adopt(id::static_lease(n % 2)).has_value());
@@ -172,7 +172,7 @@ TEST_CASE("adopt gives up neither the unit nor its numbers") {
     CHECK(ids.try_next() == std::unexpected(id_error{id_errc::sequence_exhausted, 1ms}));
     // Nor where the sequence is carried over into the next unit.
     id::snowflake_generator<test::tiny, manual_clock&, id::static_lease, no_mark, test::no_sleeper>
-        carries(id::static_lease(1), {.start = id::sequence_start::carry_over}, clock);
+        carries(id::static_lease(1), {.start = id::sequence_start::carry_over}, clock, no_mark());
     (void)carries.next().value();
     REQUIRE(carries.adopt(id::static_lease(1)).has_value());
     clock.advance(1ms);
@@ -399,7 +399,7 @@ TEST_CASE("a child notices that it is one where its parent had no memory for a p
         manual_clock clock(some_day);
         id::snowflake_generator<id::layouts::discord, manual_clock&, id::static_lease, no_mark,
                                 test::no_sleeper>
-            ids(id::static_lease(3), {}, clock);
+            ids(id::static_lease(3), {}, clock, no_mark());
         const bool has_none = ids.next() == std::unexpected(id_error{id_errc::no_memory});
         ::setrlimit(RLIMIT_AS, &before);
         note(has_none);

@@ -94,7 +94,7 @@ void check_schedule(wall_time start, const std::vector<nanoseconds>& readings,
     manual_clock clock(start);
     eventful_sleeper sleeper([](nanoseconds) { return false; });
     constexpr std::uint64_t worker = id::snowflake<Layout>::node_bits > 0 ? 5 : 0;
-    manual_generator<Layout> ids(static_lease(worker), options, clock, {}, sleeper);
+    manual_generator<Layout> ids(static_lease(worker), options, clock, no_mark(), sleeper);
     test::snowflake_model<Layout> model(options);
     std::pair<std::int64_t, std::uint64_t> last{-1, 0};
     std::size_t turn = 0;
@@ -166,7 +166,7 @@ std::pair<std::size_t, id_error> drain(Generator& ids) {
 }  // namespace
 
 TEST_CASE("a generator of Snowflakes is one line, and makes what the layout says") {
-    snowflake_generator<id::layouts::discord> ids(static_lease(3 << 5 | 9));
+    snowflake_generator<id::layouts::discord> ids(static_lease(3 << 5 | 9), {}, {}, no_mark());
     const auto before = std::chrono::floor<std::chrono::milliseconds>(system_clock::now());
     std::vector<id::snowflake<id::layouts::discord>> made;
     for (int i = 0; i < 10'000; ++i) made.push_back(ids.next().value());
@@ -239,7 +239,7 @@ TEST_CASE("who waits for Snowflakes, and for how long") {
             clock.advance(d);
             return true;
         });
-        manual_generator<id::layouts::discord> ids(static_lease(1), {}, clock, {}, sleeper);
+        manual_generator<id::layouts::discord> ids(static_lease(1), {}, clock, no_mark(), sleeper);
         const auto [made, error] = drain(ids);
         CHECK(made == 4096);
         CHECK(error == id_error{id_errc::sequence_exhausted, 700us});
@@ -257,7 +257,7 @@ TEST_CASE("who waits for Snowflakes, and for how long") {
             clock.step_back(1ms);
             return true;
         });
-        manual_generator<tiny> ids(static_lease(1), {}, clock, {}, sleeper);
+        manual_generator<tiny> ids(static_lease(1), {}, clock, no_mark(), sleeper);
         clock.set(some_day + 40ms);
         REQUIRE(drain(ids).second.code == id_errc::sequence_exhausted);
         const auto next = ids.next();
@@ -274,8 +274,8 @@ TEST_CASE("who waits for Snowflakes, and for how long") {
             clock.step_back(20ms);
             return true;
         });
-        manual_generator<tiny> ids(static_lease(1), {.clock = {.tolerance = 15ms}}, clock, {},
-                                   sleeper);
+        manual_generator<tiny> ids(static_lease(1), {.clock = {.tolerance = 15ms}}, clock,
+                                   no_mark(), sleeper);
         REQUIRE(drain(ids).second.code == id_errc::sequence_exhausted);
         // The unit is used up: it is the next one that has to come.
         CHECK(ids.next() == coterie::unexpected(id_error{id_errc::clock_regressed, 21ms}));
@@ -289,7 +289,7 @@ TEST_CASE("who waits for Snowflakes, and for how long") {
             return true;
         });
         manual_generator<id::layouts::discord> ids(
-            static_lease(1), {.clock = {.regression = id::on_regression::wait}}, clock, {},
+            static_lease(1), {.clock = {.regression = id::on_regression::wait}}, clock, no_mark(),
             sleeper);
         const auto first = ids.next();
         REQUIRE(first.has_value());
@@ -307,7 +307,7 @@ TEST_CASE("who waits for Snowflakes, and for how long") {
         INFO("a cancelled wait is the error that it waited for");
         clock.set(some_day);
         eventful_sleeper sleeper(no_sleep);
-        manual_generator<tiny> ids(static_lease(1), {}, clock, {}, sleeper);
+        manual_generator<tiny> ids(static_lease(1), {}, clock, no_mark(), sleeper);
         REQUIRE(drain(ids).second.code == id_errc::sequence_exhausted);
         CHECK(ids.next() == coterie::unexpected(id_error{id_errc::sequence_exhausted, 1ms}));
         CHECK(ids.reserve(3).error() == id_error{id_errc::sequence_exhausted, 1ms});
@@ -322,8 +322,8 @@ TEST_CASE("who waits for Snowflakes, and for how long") {
         });
         manual_generator<tiny> ids(
             static_lease(1),
-            {.clock = {.exhaustion = id::on_exhaustion::borrow, .max_borrow = 5ms}}, clock, {},
-            sleeper);
+            {.clock = {.exhaustion = id::on_exhaustion::borrow, .max_borrow = 5ms}}, clock,
+            no_mark(), sleeper);
         const auto [made, error] = drain(ids);
         CHECK(made == 4 * 6);
         CHECK(error == id_error{id_errc::sequence_exhausted, 1ms});
@@ -338,7 +338,7 @@ TEST_CASE("many Snowflakes at once, over as many units as it takes") {
         clock.advance(d);
         return true;
     });
-    manual_generator<tiny> ids(static_lease(1), {}, clock, {}, sleeper);
+    manual_generator<tiny> ids(static_lease(1), {}, clock, no_mark(), sleeper);
     std::vector<id::snowflake<tiny>> some(4 * 10 + 1);
     REQUIRE(ids.next_n(some).has_value());
     CHECK(std::ranges::is_sorted(some));
@@ -347,8 +347,9 @@ TEST_CASE("many Snowflakes at once, over as many units as it takes") {
     CHECK(sleeper.slept().size() == 10);
     REQUIRE(ids.next_n({}).has_value());
 
-    manual_generator<tiny> strict(
-        static_lease(1), {.clock = {.exhaustion = id::on_exhaustion::fail}}, clock, {}, sleeper);
+    manual_generator<tiny> strict(static_lease(1),
+                                  {.clock = {.exhaustion = id::on_exhaustion::fail}}, clock,
+                                  no_mark(), sleeper);
     CHECK(strict.next_n(some) == coterie::unexpected(id_error{id_errc::sequence_exhausted, 1ms}));
 }
 
@@ -356,7 +357,7 @@ TEMPLATE_TEST_CASE("ids of one worker grow exactly where the layout says so", ""
                    upside_down, id::layouts::twitter, id::layouts::sonyflake_v2) {
     manual_clock clock(some_day);
     eventful_sleeper sleeper([](nanoseconds) { return false; });
-    manual_generator<TestType> ids(static_lease(0), {}, clock, {}, sleeper);
+    manual_generator<TestType> ids(static_lease(0), {}, clock, no_mark(), sleeper);
     bool grows = true;
     for (std::uint64_t last = 0, i = 0; i < 100; ++i) {
         if (i % 3 == 2) clock.advance(unit_of<TestType>);
@@ -370,7 +371,7 @@ TEMPLATE_TEST_CASE("ids of one worker grow exactly where the layout says so", ""
 
 TEST_CASE("an empty reservation is a broken precondition") {
     CHECK(test::broken_precondition([] {
-              snowflake_generator<tiny> ids(static_lease(1));
+              snowflake_generator<tiny> ids(static_lease(1), {}, {}, no_mark());
               (void)ids.reserve(0);
           }) == "n > 0");
 }
@@ -383,7 +384,7 @@ TEST_CASE("a block has nothing before it is given something, and nothing after i
 
     manual_clock clock(some_day);
     snowflake_generator<tiny, manual_clock&, static_lease, no_mark, test::no_sleeper> ids(
-        static_lease(1), {}, clock);
+        static_lease(1), {}, clock, no_mark());
     auto block = ids.reserve(100).value();
     CHECK(block.size() == 4);
     for (std::uint64_t i = 0; i < 4; ++i) CHECK(block.next().value().sequence() == i);
@@ -396,7 +397,8 @@ TEST_CASE("a random start is in the lower half, differs between units, and is th
         manual_clock clock(some_day);
         snowflake_generator<id::layouts::discord, manual_clock&, static_lease, no_mark,
                             test::no_sleeper>
-            ids(static_lease(1), {.start = id::sequence_start::random, .start_key = key}, clock);
+            ids(static_lease(1), {.start = id::sequence_start::random, .start_key = key}, clock,
+                no_mark());
         std::vector<std::uint64_t> found;
         for (int i = 0; i < 2000; ++i) {
             const auto first = ids.next().value();
@@ -423,7 +425,7 @@ TEST_CASE("carried over, the sequence reaches every shard although each unit has
     manual_clock clock(some_day);
     snowflake_generator<id::layouts::discord, manual_clock&, static_lease, no_mark,
                         test::no_sleeper>
-        ids(static_lease(1), {.start = id::sequence_start::carry_over}, clock);
+        ids(static_lease(1), {.start = id::sequence_start::carry_over}, clock, no_mark());
     std::set<std::uint64_t> shards;
     for (int i = 0; i < 16; ++i) {
         shards.insert(ids.next().value().value() % 16);
@@ -433,7 +435,7 @@ TEST_CASE("carried over, the sequence reaches every shard although each unit has
 }
 
 TEST_CASE("a worker that the layout has no room for is an error of every call") {
-    snowflake_generator<tiny> ids(static_lease(8));
+    snowflake_generator<tiny> ids(static_lease(8), {}, {}, no_mark());
     const id_error too_large{id_errc::node_too_large};
     CHECK(ids.next() == coterie::unexpected(too_large));
     CHECK(ids.try_next() == coterie::unexpected(too_large));
@@ -443,7 +445,7 @@ TEST_CASE("a worker that the layout has no room for is an error of every call") 
     // Until another is adopted.
     CHECK(ids.adopt(static_lease(9)) == coterie::unexpected(too_large));
     CHECK(ids.adopt(static_lease(7)).has_value());
-    CHECK(snowflake_generator<upside_down>(static_lease(1)).next() ==
+    CHECK(snowflake_generator<upside_down>(static_lease(1), {}, {}, no_mark()).next() ==
           coterie::unexpected(too_large));
 }
 
@@ -454,7 +456,7 @@ TEST_CASE("ids end before the lease does, by the margin, whatever is left of the
     renewable_lease lease(lease_until(some_day + 10s));
     eventful_sleeper sleeper(no_sleep);
     manual_generator<id::layouts::discord, renewable_lease&> ids(lease, {.lease_margin = 2s}, clock,
-                                                                 {}, sleeper);
+                                                                 no_mark(), sleeper);
     const id_error expired{id_errc::lease_expired};
 
     clock.set(some_day + 8s - 1ms);
@@ -545,7 +547,7 @@ TEST_CASE("a lease that nothing ends outlasts all times") {
     millisecond_clock clock(id::sys_milliseconds(std::chrono::years(1000)));
     snowflake_generator<id::layouts::mastodon, millisecond_clock&, static_lease, no_mark,
                         test::no_sleeper>
-        ids(static_lease(0), {}, clock);
+        ids(static_lease(0), {}, clock, no_mark());
     const auto next = ids.next();
     REQUIRE(next.has_value());
     CHECK(next->timestamp() == clock.now());
@@ -562,7 +564,7 @@ TEST_CASE("a lease that nothing ends outlasts all times") {
 TEST_CASE("a child makes no ids under its parent's lease, and makes them under its own") {
     manual_clock clock(some_day);
     eventful_sleeper sleeper(no_sleep);
-    manual_generator<id::layouts::discord> ids(static_lease(1), {}, clock, {}, sleeper);
+    manual_generator<id::layouts::discord> ids(static_lease(1), {}, clock, no_mark(), sleeper);
     REQUIRE(ids.next().has_value());
     auto block = ids.reserve(10).value();
     const auto child = in_child([&](int descriptor) {
@@ -627,7 +629,7 @@ TEST_CASE("where there is no page to wipe there are no ids") {
     const auto child = in_child([](int descriptor) {
         const rlimit none{0, 0};
         ::setrlimit(RLIMIT_AS, &none);
-        snowflake_generator<tiny> ids(static_lease(1));
+        snowflake_generator<tiny> ids(static_lease(1), {}, {}, no_mark());
         const bool refuses = ids.next() == coterie::unexpected(id_error{id_errc::no_memory});
         const rlimit enough{RLIM_INFINITY, RLIM_INFINITY};
         ::setrlimit(RLIMIT_AS, &enough);
@@ -681,7 +683,7 @@ TEST_CASE("without a mark the same restart repeats ids: the mark is what prevent
     for (int run = 0; run < 2; ++run) {
         clock.set(some_day);
         snowflake_generator<tiny, manual_clock&, static_lease, no_mark, test::no_sleeper> ids(
-            static_lease(1), {}, clock);
+            static_lease(1), {}, clock, no_mark());
         seen.insert(ids.next().value().value());
     }
     CHECK(seen.size() == 1);
@@ -897,7 +899,7 @@ TEST_CASE("clocks at the ends of time") {
     millisecond_clock clock;
     snowflake_generator<id::layouts::discord, millisecond_clock&, static_lease, no_mark,
                         test::no_sleeper>
-        ids(static_lease(1), {}, clock);
+        ids(static_lease(1), {}, clock, no_mark());
     for (const auto t :
          {id::sys_milliseconds::min(), id::sys_milliseconds{}, id::layouts::discord::epoch - 1ms}) {
         clock.set(t);
@@ -927,7 +929,7 @@ TEST_CASE("what others do between a reading of the clock and the claim is no reg
     eventful_clock clock(some_day);
     snowflake_generator<id::layouts::discord, eventful_clock&, static_lease, no_mark,
                         test::no_sleeper>
-        ids(static_lease(1), {.clock = {.regression = id::on_regression::fail}}, clock);
+        ids(static_lease(1), {.clock = {.regression = id::on_regression::fail}}, clock, no_mark());
     std::uint64_t other = 0;
     clock.at_reading(2, [&] {
         clock.advance(5ms);
@@ -942,7 +944,7 @@ TEST_CASE("the last unit of all has one id less, and then there are no more") {
     manual_clock clock(some_day + 63ms);
     snowflake_generator<tiny, manual_clock&, static_lease, no_mark, test::no_sleeper> ids(
         static_lease(1), {.clock = {.exhaustion = id::on_exhaustion::borrow, .max_borrow = 1h}},
-        clock);
+        clock, no_mark());
     const auto [made, error] = drain(ids);
     CHECK(made == 3);
     CHECK(error == id_error{id_errc::time_exhausted});
@@ -952,7 +954,7 @@ TEST_CASE("a clock of seconds will do") {
     second_clock clock(some_day);
     snowflake_generator<id::layouts::discord, second_clock&, static_lease, no_mark,
                         test::no_sleeper>
-        ids(static_lease(1), {.clock = {.exhaustion = id::on_exhaustion::fail}}, clock);
+        ids(static_lease(1), {.clock = {.exhaustion = id::on_exhaustion::fail}}, clock, no_mark());
     CHECK(ids.next().value().timestamp() == some_ms);
     const auto [made, error] = drain(ids);
     CHECK(made == 4095);
@@ -968,7 +970,7 @@ TEST_CASE("Snowflakes on a coarse clock are a tick ahead of the truth at most") 
                                           static_lease, no_mark, eventful_sleeper&>;
     {
         INFO("borrowed within a tick, then settled precisely, then exhausted");
-        generator ids(static_lease(1), {}, coarse, {}, sleeper);
+        generator ids(static_lease(1), {}, coarse, no_mark(), sleeper);
         // The tick's own milliseconds 0 to 3, and the one at its end; nothing precise is read until then.
         for (int i = 0; i < 5 * 4096; ++i) REQUIRE(ids.try_next().has_value());
         CHECK(coarse.precise_reads() == 0);
@@ -981,7 +983,7 @@ TEST_CASE("Snowflakes on a coarse clock are a tick ahead of the truth at most") 
         INFO("late ticks are settled precisely, steps back are regressions");
         truth.set(some_day + 100ms);
         generator ids(static_lease(1), {.clock = {.regression = id::on_regression::fail}}, coarse,
-                      {}, sleeper);
+                      no_mark(), sleeper);
         const auto first = ids.next();
         REQUIRE(first.has_value());
         coarse.be_late(7ms);
@@ -998,7 +1000,7 @@ TEST_CASE("Snowflakes on a coarse clock are a tick ahead of the truth at most") 
 
 TEST_CASE("four threads share a generator and make ten million different ids",
           "[concurrent][slow]") {
-    snowflake_generator<id::layouts::discord> ids(static_lease(1));
+    snowflake_generator<id::layouts::discord> ids(static_lease(1), {}, {}, no_mark());
     test::hunt_duplicates<id::snowflake<id::layouts::discord>>([&ids](auto out) {
         // A loaded machine may hold a thread up for longer than the default of a second.
         for (auto& x : out) {
@@ -1010,7 +1012,8 @@ TEST_CASE("four threads share a generator and make ten million different ids",
 }
 
 TEST_CASE("blocks of four threads make ten million different ids", "[concurrent][slow]") {
-    snowflake_generator<id::layouts::mastodon, coarse_clock> ids(static_lease(0));
+    snowflake_generator<id::layouts::mastodon, coarse_clock> ids(static_lease(0), {}, {},
+                                                                 no_mark());
     test::hunt_duplicates<id::snowflake<id::layouts::mastodon>>([&ids](auto out) {
         id::snowflake_block<id::layouts::mastodon> block;
         for (auto& x : out) {
@@ -1027,7 +1030,7 @@ TEST_CASE("blocks of four threads make ten million different ids", "[concurrent]
 TEST_CASE("threads under a policy without any tolerance never see each other as a regression",
           "[concurrent]") {
     snowflake_generator<id::layouts::mastodon> ids(
-        static_lease(0), {.clock = {.regression = id::on_regression::fail}});
+        static_lease(0), {.clock = {.regression = id::on_regression::fail}}, {}, no_mark());
     std::atomic<int> regressed = 0;
     {
         std::vector<std::jthread> threads;

@@ -64,7 +64,7 @@ struct twentieths : id::layouts::sonyflake_v2 {
 template <class Generator, class... Clock>
 std::string first_id_in_child(Clock&... clock) {
     const auto child = test::in_child([&](int descriptor) {
-        const auto made = Generator(static_lease(3), {}, clock...).try_next();
+        const auto made = Generator(static_lease(3), {}, {clock...}, no_mark()).try_next();
         const std::string text = made.has_value() ? made->to_string() : "";
         test::write_all(descriptor, text.data(), text.size());
     });
@@ -94,7 +94,9 @@ TEST_CASE("a Snowflake generator for each request goes on where the last one sto
         made.reserve(1000);
         for (int i = 0; i < 1000; ++i)
             made.push_back(
-                snowflake_generator<layout>(static_lease(3), {.start = start}).next().value());
+                snowflake_generator<layout>(static_lease(3), {.start = start}, {}, no_mark())
+                    .next()
+                    .value());
         CHECK(all_grow(made));
     }
 }
@@ -102,10 +104,12 @@ TEST_CASE("a Snowflake generator for each request goes on where the last one sto
 TEST_CASE("live generators of one worker share a sequence, on each clock of the machine") {
     using layout = century<1>;
     system_clock lent;
-    snowflake_generator<layout> plain(static_lease(3)), other_worker(static_lease(4));
-    snowflake_generator<layout, coarse_clock> coarse(static_lease(3));
-    snowflake_generator<layout, std::chrono::system_clock> standard(static_lease(3));
-    snowflake_generator<layout, system_clock&> borrowed(static_lease(3), {}, lent);
+    snowflake_generator<layout> plain(static_lease(3), {}, {}, no_mark()),
+        other_worker(static_lease(4), {}, {}, no_mark());
+    snowflake_generator<layout, coarse_clock> coarse(static_lease(3), {}, {}, no_mark());
+    snowflake_generator<layout, std::chrono::system_clock> standard(static_lease(3), {}, {},
+                                                                    no_mark());
+    snowflake_generator<layout, system_clock&> borrowed(static_lease(3), {}, lent, no_mark());
     CHECK(plain.try_next().value().sequence() == 0);
     CHECK(coarse.try_next().value().sequence() == 1);
     CHECK(standard.try_next().value().sequence() == 2);
@@ -122,23 +126,25 @@ TEST_CASE("a filtered_clock over the machine's clock shares the sequence too") {
     using layout = century<7>;
     filtered_clock lent;
     filtered_clock<coarse_clock> coarse_lent;
-    snowflake_generator<layout> plain(static_lease(3));
-    snowflake_generator<layout, filtered_clock<>&> borrowed(static_lease(3), {}, lent);
+    snowflake_generator<layout> plain(static_lease(3), {}, {}, no_mark());
+    snowflake_generator<layout, filtered_clock<>&> borrowed(static_lease(3), {}, lent, no_mark());
     snowflake_generator<layout, filtered_clock<coarse_clock>&> coarse(static_lease(3), {},
-                                                                      coarse_lent);
+                                                                      coarse_lent, no_mark());
     CHECK(plain.try_next().value().sequence() == 0);
     CHECK(borrowed.try_next().value().sequence() == 1);
     CHECK(coarse.try_next().value().sequence() == 2);
 
     manual_clock wall(system_clock::now());
     filtered_clock<manual_clock&> of_test({}, wall);
-    snowflake_generator<layout, filtered_clock<manual_clock&>&> alone(static_lease(3), {}, of_test);
+    snowflake_generator<layout, filtered_clock<manual_clock&>&> alone(static_lease(3), {}, of_test,
+                                                                      no_mark());
     CHECK(alone.try_next().value().sequence() == 0);
 
     manual_steady_clock steady;
     using movable_filter = filtered_clock<system_clock, manual_steady_clock&>;
     movable_filter movable({}, {}, steady);
-    snowflake_generator<layout, movable_filter&> also_alone(static_lease(3), {}, movable);
+    snowflake_generator<layout, movable_filter&> also_alone(static_lease(3), {}, movable,
+                                                            no_mark());
     CHECK(also_alone.try_next().value().sequence() == 0);
 }
 
@@ -146,22 +152,28 @@ TEST_CASE("generators share the sequence through the machine's environment, and 
     using layout = century<8>;
     using erased_filter = filtered_clock<any_environment>;
     const auto first_in = [](const auto& env) {
-        return snowflake_generator(env, layout(), static_lease(3)).try_next().value().sequence();
+        return snowflake_generator(env, layout(), static_lease(3), no_mark())
+            .try_next()
+            .value()
+            .sequence();
     };
     const auto first_filtered_in = [](const any_environment& env) {
         erased_filter clock(env);
-        snowflake_generator<layout, erased_filter&> ids(static_lease(3), {}, clock);
+        snowflake_generator<layout, erased_filter&> ids(static_lease(3), {}, clock, no_mark());
         return ids.try_next().value().sequence();
     };
     struct own_environment : system_environment {};
 
-    CHECK(snowflake_generator<layout>(static_lease(3)).try_next().value().sequence() == 0);
+    CHECK(snowflake_generator<layout>(static_lease(3), {}, {}, no_mark())
+              .try_next()
+              .value()
+              .sequence() == 0);
     CHECK(first_in(system_environment()) == 1);
     CHECK(first_in(any_environment()) == 2);
     CHECK(first_in(any_environment(own_environment())) == 3);
     CHECK(first_filtered_in({}) == 4);
     snowflake_generator<layout, environment_clock<any_environment>> on_its_clock(
-        static_lease(3), {}, any_environment().wall_clock());
+        static_lease(3), {}, any_environment().wall_clock(), no_mark());
     CHECK(on_its_clock.try_next().value().sequence() == 5);
 
     const test_environment simulated(1);
@@ -172,7 +184,7 @@ TEST_CASE("generators share the sequence through the machine's environment, and 
 
 TEST_CASE("a generator in an any_environment stops in a child, and outwaits an earlier process") {
     const any_environment env;
-    snowflake_generator inherited(env, twentieths(), static_lease(4));
+    snowflake_generator inherited(env, twentieths(), static_lease(4), no_mark());
     const auto child = test::in_child([&](int descriptor) {
         test::write_all(descriptor, inherited.next().error().code == id_errc::forked ? "y" : "n",
                         1);
@@ -191,17 +203,21 @@ TEST_CASE("a generator in an any_environment stops in a child, and outwaits an e
 
 TEST_CASE("each worker id has a sequence of its own, and a wide one repeats no id") {
     for (std::uint64_t worker = 0; worker < 1024; ++worker)
-        REQUIRE(snowflake_generator<century<2>>(static_lease(worker)).next()->sequence() == 0);
+        REQUIRE(snowflake_generator<century<2>>(static_lease(worker), {}, {}, no_mark())
+                    .next()
+                    ->sequence() == 0);
     using wide = century<2, 40>;
     std::set<id::snowflake<wide>> made;
     for (std::uint64_t i = 0; i < 200; ++i)
-        made.insert(snowflake_generator<wide>(static_lease(i % 100 << 32)).next().value());
+        made.insert(snowflake_generator<wide>(static_lease(i % 100 << 32), {}, {}, no_mark())
+                        .next()
+                        .value());
     CHECK(made.size() == 200);
 }
 
 TEST_CASE("a generator checks its own lease and mark in a unit that another one began") {
     using layout = century<3>;
-    snowflake_generator<layout> first(static_lease(3));
+    snowflake_generator<layout> first(static_lease(3), {}, {}, no_mark());
     REQUIRE(first.next().has_value());
 
     const id::renewable_lease ended({.worker = 3, .expires = system_clock::now()});
@@ -228,29 +244,32 @@ TEST_CASE("a new generator follows one that ran ahead of the clock, as its polic
     };
     // A mark that allowed no id stops no other generator.
     CHECK(ahead_by(std::chrono::hours(5), {}).error().code == id_errc::clock_regressed);
-    CHECK(snowflake_generator<layout>(static_lease(3)).next().has_value());
+    CHECK(snowflake_generator<layout>(static_lease(3), {}, {}, no_mark()).next().has_value());
 
     const id::clock_policy patient{.tolerance = std::chrono::hours(2)};
     const auto last = ahead_by(std::chrono::hours(1), patient).value();
-    CHECK(snowflake_generator<layout>(static_lease(3), {.clock = patient}).next()->value() ==
-          last.value() + 1);
-    CHECK(snowflake_generator<layout>(static_lease(3)).next().error().code ==
+    CHECK(snowflake_generator<layout>(static_lease(3), {.clock = patient}, {}, no_mark())
+              .next()
+              ->value() == last.value() + 1);
+    CHECK(snowflake_generator<layout>(static_lease(3), {}, {}, no_mark()).next().error().code ==
           id_errc::clock_regressed);
 }
 
 TEST_CASE("a new generator in a child process goes on after the ids from before the fork") {
     using generator = snowflake_generator<century<4>>;
-    REQUIRE(generator(static_lease(3)).next().value().sequence() == 0);
+    REQUIRE(generator(static_lease(3), {}, {}, no_mark()).next().value().sequence() == 0);
     const auto child = test::in_child([](int descriptor) {
-        test::write_all(descriptor, generator(static_lease(3)).next()->sequence() == 1 ? "y" : "n",
-                        1);
+        test::write_all(
+            descriptor,
+            generator(static_lease(3), {}, {}, no_mark()).next()->sequence() == 1 ? "y" : "n", 1);
     });
     CHECK(child.output == "y");
 }
 
 TEST_CASE("a process that restarts within one time unit repeats no id, also without a mark") {
     // A child inherits the state of a parent that has had a generator of this layout.
-    REQUIRE(snowflake_generator<twentieths>(static_lease(4)).try_next().has_value());
+    REQUIRE(
+        snowflake_generator<twentieths>(static_lease(4), {}, {}, no_mark()).try_next().has_value());
     std::set<std::string> made;
     filtered_clock filtered;
     for (int start = 0; start < 3; ++start) {
@@ -266,16 +285,16 @@ TEST_CASE("a process that restarts within one time unit repeats no id, also with
 TEST_CASE("a parent and a child that take the same worker id after the fork repeat ids") {
     using generator = snowflake_generator<century<6>>;
     const std::string of_child = first_id_in_child<generator>();
-    CHECK(generator(static_lease(3)).next().value().to_string() == of_child);
+    CHECK(generator(static_lease(3), {}, {}, no_mark()).next().value().to_string() == of_child);
 }
 
 TEST_CASE("generators on an injected clock are independent of all others") {
     using layout = century<5>;
-    snowflake_generator<layout> real(static_lease(3));
+    snowflake_generator<layout> real(static_lease(3), {}, {}, no_mark());
     REQUIRE(real.next().value().sequence() == 0);
     manual_clock clock(system_clock::now());
-    snowflake_generator<layout, manual_clock&> a(static_lease(3), {}, clock);
-    snowflake_generator<layout, manual_clock&> b(static_lease(3), {}, clock);
+    snowflake_generator<layout, manual_clock&> a(static_lease(3), {}, clock, no_mark());
+    snowflake_generator<layout, manual_clock&> b(static_lease(3), {}, clock, no_mark());
     CHECK(a.next().value().sequence() == 0);
     CHECK(a.next().value().sequence() == 1);
     CHECK(b.next().value().sequence() == 0);
@@ -291,9 +310,9 @@ TEST_CASE("threads with generators of one worker repeat no id", "[concurrent]") 
         running.reserve(threads);
         for (auto& mine : made) {
             running.emplace_back([&mine] {
-                snowflake_generator<layout> kept(static_lease(3));
+                snowflake_generator<layout> kept(static_lease(3), {}, {}, no_mark());
                 for (std::size_t i = 0; i < requests; ++i) {
-                    snowflake_generator<layout> brief(static_lease(3));
+                    snowflake_generator<layout> brief(static_lease(3), {}, {}, no_mark());
                     for (std::size_t n = 0; n < each; ++n)
                         mine.push_back((n % 2 == 0 ? brief : kept).next().value());
                 }

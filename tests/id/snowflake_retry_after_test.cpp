@@ -120,7 +120,7 @@ TEST_CASE("who waits for a Snowflake waits once, for what the error said") {
         });
         id::snowflake_generator<test::upside_down, manual_clock&, id::static_lease, no_mark,
                                 eventful_sleeper&>
-            ids(id::static_lease(0), options, clock, {}, sleeper);
+            ids(id::static_lease(0), options, clock, no_mark(), sleeper);
         const test::unruly_steps step(1ms, 10ms);
         for (int i = 0; i < 30; ++i) {
             for (std::uint64_t some = random() % 9; some > 0; --some) {
@@ -155,7 +155,7 @@ TEST_CASE("on a coarse clock there is a Snowflake when retry_after is over") {
         eventful_sleeper sleeper([](nanoseconds) { return false; });
         id::snowflake_generator<test::upside_down, test::manual_coarse_clock&, id::static_lease,
                                 no_mark, eventful_sleeper&>
-            ids(id::static_lease(0), any_options(random, 1ms), coarse, {}, sleeper);
+            ids(id::static_lease(0), any_options(random, 1ms), coarse, no_mark(), sleeper);
         const test::unruly_steps step(1ms, 10ms);
         for (int i = 0; i < 60; ++i) {
             coarse.be_late(random() % 8 == 0 ? 7ms : 0ms);

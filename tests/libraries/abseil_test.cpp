@@ -20,6 +20,7 @@
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/causality/vector_clock.hpp>
 #include <coterie/causality/version_vector.hpp>
+#include <coterie/core/high_water_mark.hpp>
 #include <coterie/core/test_environment.hpp>
 #include <coterie/id/layouts.hpp>
 #include <coterie/id/lease.hpp>
@@ -81,7 +82,7 @@ TEST_CASE("ids are keys of Abseil's tables") {
     id::ulid_generator ulids(env);
     check_hashes([&](std::uint64_t) { return uuids.next().value(); });
     check_hashes([&](std::uint64_t) { return ulids.next().value(); });
-    id::snowflake_generator<id::layouts::twitter> snowflakes(id::static_lease(1));
+    id::snowflake_generator snowflakes(id::layouts::twitter{}, id::static_lease(1), no_mark());
     check_hashes([&](std::uint64_t) { return snowflakes.next().value(); });
 }
 

@@ -13,6 +13,7 @@
 #include <coterie/causality/hybrid_logical_clock.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/expected.hpp>
+#include <coterie/core/high_water_mark.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/id/layouts.hpp>
 #include <coterie/id/lease.hpp>
@@ -65,7 +66,8 @@ TEST_CASE("a simulated host gives the seed's ids and the node's time, also witho
             CHECK(causality::hybrid_logical_clock(node).now().value().physical() ==
                   node.wall_now());
             // Worlds of one process must not share a sequence.
-            id::snowflake_generator snowflakes(node, id::layouts::twitter(), id::static_lease(1));
+            id::snowflake_generator snowflakes(node, id::layouts::twitter(), id::static_lease(1),
+                                               no_mark());
             CHECK(snowflakes.next().value().sequence() == 0);
         });
         world.restart(0);

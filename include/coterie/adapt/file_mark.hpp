@@ -20,17 +20,16 @@
 
 #include <fcntl.h>
 #include <stdio.h>  // renameat
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <charconv>
 #include <chrono>
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
-#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -38,6 +37,7 @@
 #include <utility>
 
 #include <coterie/adapt/detail/posix/descriptor.hpp>
+#include <coterie/adapt/detail/posix/file_lock.hpp>
 #include <coterie/adapt/detail/posix/process_lock.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/crc32c.hpp>
@@ -59,8 +59,9 @@ enum class mark_format : std::uint8_t {
 /// followed. Generators that share a file never lower its mark, if the file system has locks.
 ///
 /// Errors: load_failed if there is no such file, or it cannot be read, or it holds no mark; store_failed if the file is
-/// gone, or the new one cannot be written, synced or renamed. Complexity: a store writes and syncs a file of one line
-/// and its directory, which takes milliseconds on most disks. Thread safety: none.
+/// gone, or the new one cannot be locked, written, synced or renamed; busy if another writer does not end in time.
+/// Complexity: a store writes and syncs a file of one line and its directory, which takes milliseconds on most disks.
+/// Thread safety: none.
 class file_mark {
 public:
     /// Names a file that exists. Does not open it yet. The file gets this format at the next `store`.
@@ -76,21 +77,26 @@ public:
     /// Returns the stored mark, or the minimum if nothing was stored since `create`.
     [[nodiscard]] expected<sys_milliseconds, mark_errc> load() const;
 
-    /// Stores a mark. Returns when it is on disk.
+    /// Stores a mark. Returns when it is on disk. It waits up to ten seconds for another writer.
     [[nodiscard]] expected<void, mark_errc> store(sys_milliseconds t) const {
-        return replace(t, false);
+        return replace(t, false, coterie::detail::longest_mark_wait);
     }
 
     /// Stores a mark, but keeps a later one that another writer has stored. Generators call this function.
-    [[nodiscard]] expected<void, mark_errc> store_at_least(sys_milliseconds t) const {
-        return replace(t, true);
+    ///
+    /// Errors: store_failed also if the stored mark cannot be read.
+    [[nodiscard]] expected<void, mark_errc> store_at_least(
+        sys_milliseconds t,
+        std::chrono::nanoseconds max_wait = coterie::detail::longest_mark_wait) const {
+        return replace(t, true, max_wait);
     }
 
     /// Returns the path of the file.
     [[nodiscard]] const std::string& path() const noexcept { return path_; }
 
 private:
-    [[nodiscard]] expected<void, mark_errc> replace(sys_milliseconds t, bool keeps_later) const;
+    [[nodiscard]] expected<void, mark_errc> replace(sys_milliseconds t, bool keeps_later,
+                                                    std::chrono::nanoseconds max_wait) const;
 
     std::string path_;
     mark_format format_;
@@ -111,43 +117,30 @@ public:
     /// Opens a file here; never by a link, and without waiting for anybody.
     [[nodiscard]] descriptor open(const std::string& name, int flags) const {
         // Without O_NONBLOCK it would wait for the other end of a pipe.
-        return descriptor(::openat(directory_.get(), name.c_str(),
-                                   flags | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK, 0644));
+        flags |= O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK;
+        return descriptor(
+            uninterrupted([&] { return ::openat(directory_.get(), name.c_str(), flags, 0644); }));
     }
 
-    /// Writes a file, through to the disk. Its name is durable once the directory is synced.
-    [[nodiscard]] bool write(const std::string& name, std::string_view text, int flags) const {
-        const descriptor file = open(name, O_WRONLY | O_CREAT | flags);
-        if (!file.is_open() || !file.is_regular()) return false;
-        if (file.write_all(std::as_bytes(std::span(text))) && file.sync()) return true;
-        remove(name);
-        return false;
-    }
-
-    /// Creates or opens a file, and locks it while the result lives. Returns no open file if that fails, or if other
-    /// writers keep the lock for about ten seconds. On a file system without locks, it only opens the file.
-    [[nodiscard]] descriptor lock(const std::string& name) const {
-        constexpr int most_attempts = 10'000;
-        for (int attempt = 0; attempt < most_attempts; ++attempt) {
+    /// Creates or opens a regular file, and locks it while the result lives.
+    [[nodiscard]] expected<descriptor, mark_errc> lock(const std::string& name,
+                                                       std::chrono::nanoseconds max_wait) const {
+        for (const steady_time start = steady_clock::now();;) {
             descriptor file = open(name, O_WRONLY | O_CREAT);
-            if (!file.is_open()) break;
-            const bool is_locked = ::flock(file.get(), LOCK_EX | LOCK_NB) == 0;
-            if (!is_locked && errno != EWOULDBLOCK) return file;
-            // The previous holder may have renamed the file since it was opened here.
-            if (is_locked && has_name(file.get(), directory_.get(), name)) return file;
+            if (!file.is_open() || !file.is_regular()) return unexpected(mark_errc::store_failed);
+            const lock_outcome locked = try_lock(file.get(), directory_.get(), name);
+            if (locked == lock_outcome::held) return file;
+            if (locked == lock_outcome::failed) return unexpected(mark_errc::store_failed);
+            if (steady_clock::now() - start >= max_wait) return unexpected(mark_errc::busy);
             blocking_sleeper().sleep_for(std::chrono::milliseconds(1));
         }
-        return descriptor(-1);
     }
 
-    /// Whether there is a regular file of the name; a link is none.
+    /// Whether there is known to be a regular file of the name; a link is none.
     [[nodiscard]] bool holds(const std::string& name) const noexcept {
-        return S_ISREG(mode_of(name).value_or(0));
-    }
-
-    /// Whether there is anything of the name.
-    [[nodiscard]] bool is_taken(const std::string& name) const noexcept {
-        return mode_of(name).has_value();
+        struct stat found = {};
+        return ::fstatat(directory_.get(), name.c_str(), &found, AT_SYMLINK_NOFOLLOW) == 0 &&
+               S_ISREG(found.st_mode);
     }
 
     [[nodiscard]] bool rename(const std::string& from, const std::string& to) const noexcept {
@@ -162,13 +155,6 @@ public:
     [[nodiscard]] const std::string& name() const noexcept { return name_; }
 
 private:
-    /// What has the name, as stat() says; a link is not followed.
-    [[nodiscard]] std::optional<mode_t> mode_of(const std::string& name) const noexcept {
-        struct stat found = {};
-        if (::fstatat(directory_.get(), name.c_str(), &found, AT_SYMLINK_NOFOLLOW) != 0) return {};
-        return found.st_mode;
-    }
-
     static std::string directory_of(const std::string& path) {
         const std::size_t slash = path.rfind('/');
         if (slash == std::string::npos) return ".";
@@ -190,23 +176,15 @@ inline std::string mark_text(sys_milliseconds t, mark_format format) {
     return std::string(checksummed_mark_prefix) + number + ' ' + std::to_string(sum) + '\n';
 }
 
-}  // namespace detail
-
-inline expected<file_mark, mark_errc> file_mark::create(std::string path, mark_format format) {
-    const detail::place at(path);
-    if (!at.write(at.name(), detail::mark_text(sys_milliseconds::min(), format), O_EXCL)) {
-        return unexpected(at.is_taken(at.name()) ? mark_errc::exists : mark_errc::store_failed);
-    }
-    if (!at.sync()) {
-        at.remove(at.name());
-        return unexpected(mark_errc::store_failed);
-    }
-    return file_mark(std::move(path), format);
+/// Makes a mark the durable content of a file that has just been opened.
+[[nodiscard]] inline bool write_mark(const descriptor& file, sys_milliseconds t,
+                                     mark_format format) {
+    const std::string text = mark_text(t, format);
+    return file.truncate(0) && file.write_all(std::as_bytes(std::span(text))) && file.sync();
 }
 
-inline expected<sys_milliseconds, mark_errc> file_mark::load() const {
-    const detail::place at(path_);
-    const detail::descriptor file = at.open(at.name(), O_RDONLY);
+[[nodiscard]] inline expected<sys_milliseconds, mark_errc> read_mark(const place& at) {
+    const descriptor file = at.open(at.name(), O_RDONLY);
     if (!file.is_open() || !file.is_regular()) return unexpected(mark_errc::load_failed);
     constexpr std::size_t longest_plain = 21;            // a sign, 19 digits, the end of the line
     constexpr std::size_t longest = longest_plain + 14;  // the prefix, a space, 10 digits
@@ -216,33 +194,50 @@ inline expected<sys_milliseconds, mark_errc> file_mark::load() const {
     text.resize(*size);
     std::chrono::milliseconds::rep ms = 0;
     const char* const end = text.data() + text.size();
-    const bool has_sum = text.starts_with(detail::checksummed_mark_prefix);
-    const std::size_t skipped = has_sum ? detail::checksummed_mark_prefix.size() : 0;
+    const bool has_sum = text.starts_with(checksummed_mark_prefix);
+    const std::size_t skipped = has_sum ? checksummed_mark_prefix.size() : 0;
     const auto [rest, error] = std::from_chars(text.data() + skipped, end, ms);
     const sys_milliseconds mark{std::chrono::milliseconds(ms)};
-    const bool is_whole = has_sum ? text == detail::mark_text(mark, mark_format::checksummed)
+    const bool is_whole = has_sum ? text == mark_text(mark, mark_format::checksummed)
                                   : *size <= longest_plain && std::string_view(rest, end) == "\n";
     if (error != std::errc{} || !is_whole) return unexpected(mark_errc::load_failed);
     return mark;
 }
 
-inline expected<void, mark_errc> file_mark::replace(sys_milliseconds t, bool keeps_later) const {
+}  // namespace detail
+
+inline expected<file_mark, mark_errc> file_mark::create(std::string path, mark_format format) {
+    const detail::place at(path);
+    const detail::descriptor file = at.open(at.name(), O_WRONLY | O_CREAT | O_EXCL);
+    if (!file.is_open())
+        return unexpected(errno == EEXIST ? mark_errc::exists : mark_errc::store_failed);
+    if (!detail::write_mark(file, sys_milliseconds::min(), format) || !at.sync()) {
+        at.remove(at.name());
+        return unexpected(mark_errc::store_failed);
+    }
+    return file_mark(std::move(path), format);
+}
+
+inline expected<sys_milliseconds, mark_errc> file_mark::load() const {
+    return detail::read_mark(detail::place(path_));
+}
+
+inline expected<void, mark_errc> file_mark::replace(sys_milliseconds t, bool keeps_later,
+                                                    std::chrono::nanoseconds max_wait) const {
     const detail::place at(path_);
     const std::string beside = at.name() + ".new";
     if (!at.holds(at.name())) return unexpected(mark_errc::store_failed);
-    // The lock is on the new file, because the mark is replaced, and a host may hold the lock of the directory.
-    const detail::descriptor locked = at.lock(beside);
-    if (!locked.is_open()) return unexpected(mark_errc::store_failed);
-    if (keeps_later) {
-        const auto stored = load();
-        if (stored.has_value() && *stored > t) t = *stored;
-    }
-    if (!at.write(beside, detail::mark_text(t, format_), O_TRUNC)) {
-        return unexpected(mark_errc::store_failed);
-    }
-    if (!at.rename(beside, at.name())) {
-        at.remove(beside);
-        return unexpected(mark_errc::store_failed);
+    {
+        // The lock is on the new file, because the mark is replaced, and a host may hold the lock of the directory.
+        // On an SMB share, it keeps all other descriptors from the file. So this one writes, and is closed early.
+        const auto locked = at.lock(beside, max_wait);
+        if (!locked.has_value()) return unexpected(locked.error());
+        const auto stored = keeps_later ? detail::read_mark(at) : t;
+        if (!stored.has_value() || !detail::write_mark(*locked, std::max(*stored, t), format_) ||
+            !at.rename(beside, at.name())) {
+            at.remove(beside);
+            return unexpected(mark_errc::store_failed);
+        }
     }
     if (!at.sync()) return unexpected(mark_errc::store_failed);
     return {};
@@ -252,7 +247,7 @@ inline expected<void, mark_errc> file_mark::replace(sys_milliseconds t, bool kee
 
 template <std::derived_from<coterie::adapt::file_mark> Mark>
 struct coterie::detail::mark_lock<Mark> : adapt::detail::process_lock {
-    lock_outcome take(const adapt::file_mark& mark, std::uint64_t number) {
-        return process_lock::take(mark.path() + '.' + std::to_string(number) + ".lock");
+    lock_outcome take(const adapt::file_mark& mark, std::uint64_t number, bool is_shared) {
+        return process_lock::take(mark.path() + '.' + std::to_string(number) + ".lock", is_shared);
     }
 };

@@ -67,6 +67,15 @@ public:
     explicit filtered_clock(Environment&& env, const filtered_clock_options& options = {}) noexcept
         : filtered_clock(options, detail::environment_in(env), detail::environment_in(env)) {}
 
+    /// Lets a generator own the filter. Requires: no other thread uses `other`.
+    filtered_clock(filtered_clock&& other) noexcept
+        : options_(other.options_),
+          clock_(std::forward<detail::wall_clock_of<Clock>>(other.clock_)),
+          steady_(std::forward<SteadyClock>(other.steady_)),
+          trusted_(other.trusted_.load()),
+          stepped_to_(other.stepped_to_.load()),
+          stepped_at_(other.stepped_at_.load()) {}
+
     /// Returns the wall time, without a step that has not lasted yet.
     [[nodiscard]] wall_time now() noexcept {
         const reading r = read();

@@ -25,6 +25,8 @@ enum class mark_errc : std::uint8_t {
     store_failed,
     /// A new mark was to be made, but there is one. To do: use it. Make a mark once for each worker id.
     exists,
+    /// Another writer holds the mark. To do: try again. If that process is paused, resume or end it.
+    busy,
 };
 
 [[nodiscard]] constexpr const char* describe(mark_errc code) noexcept {
@@ -32,6 +34,7 @@ enum class mark_errc : std::uint8_t {
         case mark_errc::load_failed: return "high-water mark cannot be read";
         case mark_errc::store_failed: return "high-water mark cannot be written";
         case mark_errc::exists: return "high-water mark exists already";
+        case mark_errc::busy: return "another writer holds the high-water mark";
     }
     return "unknown mark error";
 }
@@ -47,8 +50,12 @@ concept high_water_mark = requires(std::remove_reference_t<M>& mark, sys_millise
     { mark.store(t) } -> std::same_as<expected<void, mark_errc>>;
 };
 
-/// Stands for no high-water mark. After a restart ids may repeat if the clock went back.
+/// Stands for no high-water mark. Ids can then repeat if the clock goes back over a restart, or if two instances of a
+/// service overlap.
 struct no_mark {
+    /// The risk is chosen by this name, so `{}` does not make one.
+    explicit no_mark() = default;
+
     [[nodiscard]] static expected<sys_milliseconds, mark_errc> load() noexcept {
         return sys_milliseconds::min();
     }
@@ -98,17 +105,23 @@ constexpr const char* find_bad_mark_ahead(std::chrono::milliseconds mark_ahead) 
     return nullptr;
 }
 
+/// How long a write waits for another writer, unless its caller has a limit of its own.
+inline constexpr std::chrono::seconds longest_mark_wait(10);
+
 /// An inherited `store_at_least` does not count, because it would bypass the `store` of the derived class.
 template <class M>
 concept declares_store_at_least =
     std::same_as<decltype(&M::store_at_least),
-                 expected<void, mark_errc> (M::*)(sys_milliseconds) const>;
+                 expected<void, mark_errc> (M::*)(sys_milliseconds, std::chrono::nanoseconds)
+                     const>;
 
 /// Stores the next mark of a generator. Where the storage can, it keeps the later mark of another generator.
 template <class Mark>
-[[nodiscard]] constexpr expected<void, mark_errc> raise_mark(Mark& mark, sys_milliseconds t) {
+[[nodiscard]] constexpr expected<void, mark_errc> raise_mark(
+    Mark& mark, sys_milliseconds t,
+    [[maybe_unused]] std::chrono::nanoseconds max_wait = longest_mark_wait) {
     if constexpr (declares_store_at_least<std::remove_cv_t<Mark>>) {
-        return mark.store_at_least(t);
+        return mark.store_at_least(t, max_wait);
     } else {
         return mark.store(t);
     }
@@ -116,14 +129,15 @@ template <class Mark>
 
 enum class lock_outcome : std::uint8_t {
     held,
-    in_use,  ///< by another process
+    in_use,  ///< by another process, or by a holder that does not share it
     failed
 };
 
 /// Keeps other processes from making the same ids under one mark. Only a file_mark can, and it specialises this class.
 template <class Mark>
 struct mark_lock {
-    static constexpr lock_outcome take(const Mark& /*mark*/, std::uint64_t /*number*/) noexcept {
+    static constexpr lock_outcome take(const Mark& /*mark*/, std::uint64_t /*number*/,
+                                       bool /*is_shared*/) noexcept {
         return lock_outcome::held;
     }
     static constexpr bool is_held() noexcept { return true; }

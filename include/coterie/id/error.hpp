@@ -33,16 +33,16 @@ enum class id_errc : std::uint8_t {
     lease_expired,
     /// This is a child process. To do: adopt a lease of its own.
     forked,
-    /// Another thread writes the high-water mark. To do: try again.
+    /// Another thread or process writes the high-water mark. To do: try again. If that process is paused, resume or end it.
     mark_busy,
-    /// The high-water mark cannot be read or written. To do: check its file.
+    /// The high-water mark cannot be read, locked or written. To do: check its file.
     mark_failed,
     /// The system gave no secure random bytes. To do: try again.
     no_entropy,
     /// There was no memory page that a fork would wipe. To do: free memory, and try again.
     no_memory,
-    /// Another process makes ids of this layout and worker id under the same high-water mark. To do: end that process,
-    /// and try again; or use another worker id.
+    /// Another process, or a generator with a sequence of its own, makes ids of this layout and worker id under the same
+    /// high-water mark. To do: end it, and try again; or use another worker id.
     worker_in_use,
 };
 
@@ -58,12 +58,12 @@ enum class id_errc : std::uint8_t {
         case id_errc::sequence_exhausted: return "no id left in this unit of time";
         case id_errc::lease_expired: return "lease of the worker id has expired";
         case id_errc::forked: return "forked process needs a worker id of its own";
-        case id_errc::mark_busy: return "high-water mark is being written";
+        case id_errc::mark_busy: return "another thread or process is writing the high-water mark";
         case id_errc::mark_failed: return "high-water mark cannot be read or written";
         case id_errc::no_entropy: return "no secure random bytes";
         case id_errc::no_memory: return "no memory for the generator's state";
         case id_errc::worker_in_use:
-            return "another process uses this worker id and its high-water mark";
+            return "another process or generator uses this worker id and its high-water mark";
     }
     return "unknown id error";
 }

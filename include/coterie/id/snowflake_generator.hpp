@@ -5,7 +5,7 @@
 // clock does. A lease says who has the worker id and until when. A high-water mark prevents repeated ids after a
 // restart. A child of fork() makes no ids until it has a worker id of its own.
 //
-//   id::snowflake_generator<id::layouts::discord> ids(id::static_lease(3));
+//   id::snowflake_generator ids(filtered_clock{}, id::layouts::discord{}, id::static_lease(3), adapt::file_mark("3.mark"));
 //   auto order = ids.next();           // expected<id::snowflake<...>, id::id_error>; may wait
 //   auto soon  = ids.try_next();       // never waits; the error says how long it would take
 //   auto block = ids.reserve(64);      // up to 64 ids for one thread
@@ -39,6 +39,7 @@
 #include <coterie/core/sleeper.hpp>
 #include <coterie/id/bits128.hpp>
 #include <coterie/id/clock_policy.hpp>
+#include <coterie/id/detail/default_mark.hpp>
 #include <coterie/id/detail/lock_number.hpp>
 #include <coterie/id/detail/offered_leases.hpp>
 #include <coterie/id/detail/process_words.hpp>
@@ -154,7 +155,8 @@ private:
 /// On the machine's clocks and without a mark, the first generator of a layout in a process blocks for one unit of time
 /// when it is constructed or adopts a lease. It does not if that takes longer than options.clock.max_wait.
 /// With a file_mark, one process at a time makes the ids of a layout and worker id. Another one gets worker_in_use,
-/// and starts at the mark once the first has ended or destroyed its generators.
+/// and starts at the mark once the first has ended or destroyed its generators. So does a second generator of the
+/// same process, unless both are on the machine's clocks.
 ///
 /// Errors: clock_regressed, sequence_exhausted (the policy in the options decides about both); before_epoch,
 /// time_exhausted; lease_expired; forked; node_too_large if the worker id does not fit the layout; mark_failed,
@@ -172,10 +174,9 @@ public:
     using id_type = snowflake<Layout>;
     using block_type = snowflake_block<Layout>;
 
-    /// Starts after the mark, if there is one. If the lease or the mark is wrong, every call returns that error.
-    explicit snowflake_generator(Lease lease, const snowflake_options& options = {},
-                                 Clock clock = coterie::detail::default_clock<Clock>(),
-                                 Mark mark = Mark(), Sleeper sleeper = Sleeper());
+    /// Starts after the mark. If the lease or the mark is wrong, every call returns that error.
+    snowflake_generator(Lease lease, const snowflake_options& options, Clock clock, Mark mark,
+                        Sleeper sleeper = Sleeper());
 
     /// Starts after a high-water mark, and deduces all template arguments:
     ///
@@ -189,13 +190,36 @@ public:
         : snowflake_generator(std::forward<Lease>(lease), options,
                               coterie::detail::default_clock<Clock>(), std::forward<Mark>(mark)) {}
 
+    /// Does the same on a clock, which it owns if it is a temporary. A mark makes one wrong reading last, so a service
+    /// passes a filtered_clock.
+    template <std::same_as<Layout> LayoutTag>
+        requires(!environment<Clock>)
+    snowflake_generator(Clock clock, LayoutTag, Lease lease, Mark mark,
+                        const snowflake_options& options = {})
+        : snowflake_generator(std::forward<Lease>(lease), options, std::forward<Clock>(clock),
+                              std::forward<Mark>(mark)) {}
+
     /// Does the same with the clock and the sleeper of an environment.
     template <coterie::detail::gives_environment_for<Clock> Environment,
               std::same_as<Layout> LayoutTag>
-    snowflake_generator(Environment&& env, LayoutTag, Lease lease, Mark mark = Mark(),
+    snowflake_generator(Environment&& env, LayoutTag, Lease lease, Mark mark,
                         const snowflake_options& options = {})
         : snowflake_generator(std::forward<Lease>(lease), options,
                               coterie::detail::environment_in(env), std::forward<Mark>(mark)) {}
+
+    /// These three omit the mark. With a static_lease, they compile only in a test_environment.
+    // With a default argument instead, g++ would not name the caller's line in that error.
+    explicit snowflake_generator(Lease lease, const snowflake_options& options = {},
+                                 Clock clock = coterie::detail::default_clock<Clock>())
+        : snowflake_generator(std::forward<Lease>(lease), options, std::forward<Clock>(clock),
+                              detail::default_mark<Mark, Lease, Clock>()) {}
+    template <std::same_as<Layout> LayoutTag>
+    snowflake_generator(LayoutTag, Lease lease) : snowflake_generator(std::forward<Lease>(lease)) {}
+    template <class ClockOrEnvironment, std::same_as<Layout> LayoutTag>
+    snowflake_generator(ClockOrEnvironment&& first, LayoutTag layout, Lease lease)
+        : snowflake_generator(std::forward<ClockOrEnvironment>(first), layout,
+                              std::forward<Lease>(lease),
+                              detail::default_mark<Mark, Lease, Clock>()) {}
 
     snowflake_generator(const snowflake_generator&) = delete;
     snowflake_generator& operator=(const snowflake_generator&) = delete;
@@ -290,6 +314,9 @@ private:
 
     /// No unit has this number: a time field has fewer than 64 bits.
     static constexpr std::uint64_t no_unit = std::numeric_limits<std::uint64_t>::max();
+
+    /// The time between two attempts at a lock of another process.
+    static constexpr std::chrono::milliseconds other_process_pause{10};
 
     using cell = typename Sharing::template cell<std::uint64_t>;
 
@@ -433,6 +460,11 @@ private:
     expected<void, id_error> cover(std::uint64_t unit);
     /// Writes the mark ahead of a unit. Requires: this thread holds `marking_`.
     expected<void, id_error> move_mark(std::uint64_t unit);
+    /// Generators of one process may hold the lock together only if they also share their sequence.
+    coterie::detail::lock_outcome lock_mark(const worker_lease& lease) {
+        return mark_lock_.take(mark_, detail::lock_number<Layout>(lease),
+                               coterie::detail::shows_machine_time(clock_.get()));
+    }
     /// Locks the mark for this process, and starts after the ids of the process that had it before.
     expected<void, id_error> take_over_mark();
     /// Reads the mark, and rules out all ids before it.
@@ -480,14 +512,20 @@ using deduced_mark =
 
 }  // namespace detail
 
-template <snowflake_layout Layout, lease_source Lease, high_water_mark Mark>
-snowflake_generator(Layout, Lease&&, Mark&&, const snowflake_options& = {})
+template <snowflake_layout Layout, lease_source Lease, high_water_mark Mark = no_mark>
+snowflake_generator(Layout, Lease&&, Mark&& = Mark(), const snowflake_options& = {})
     -> snowflake_generator<Layout, system_clock, detail::deduced_lease<Lease>,
                            detail::deduced_mark<Mark>>;
 
+template <wall_clock Clock, snowflake_layout Layout, lease_source Lease,
+          high_water_mark Mark = no_mark>
+    requires(!coterie::detail::gives_environment<Clock>)
+snowflake_generator(Clock&&, Layout, Lease&&, Mark&& = Mark(), const snowflake_options& = {})
+    -> snowflake_generator<Layout, Clock, detail::deduced_lease<Lease>, detail::deduced_mark<Mark>>;
+
 template <coterie::detail::gives_environment Environment, snowflake_layout Layout,
           lease_source Lease, high_water_mark Mark = no_mark>
-snowflake_generator(Environment&&, Layout, Lease&&, Mark&& = {}, const snowflake_options& = {})
+snowflake_generator(Environment&&, Layout, Lease&&, Mark&& = Mark(), const snowflake_options& = {})
     -> snowflake_generator<Layout, coterie::detail::environment_type<Environment>,
                            detail::deduced_lease<Lease>, detail::deduced_mark<Mark>>;
 
@@ -534,7 +572,7 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::adopt() {
     if (adopted_.has_value())
         floor_ = std::max(floor_.load(), word().load(std::memory_order_relaxed));
     // The lock comes before the read of the mark. If it is not free yet, `move_mark` does both again.
-    static_cast<void>(mark_lock_.take(mark_, detail::lock_number<Layout>(lease)));
+    static_cast<void>(lock_mark(lease));
     if (const auto started = start_at_mark(); !started.has_value()) return refuse(started.error());
     if constexpr (may_share_word) choose_word(lease.worker);
     opened_.store(no_unit, std::memory_order_relaxed);
@@ -678,8 +716,13 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::move_mark(std
     }
     const std::uint64_t target = unit + 1 + mark_ahead_units();
     const sys_milliseconds mark(std::chrono::milliseconds(begin_of(target)));
-    if (!coterie::detail::raise_mark(mark_, mark).has_value())
-        return unexpected(id_error{id_errc::mark_failed});
+    // Another writer may be paused for any time, so only the caller's policy waits for it.
+    const auto raised = coterie::detail::raise_mark(mark_, mark, std::chrono::nanoseconds(0));
+    if (!raised.has_value()) {
+        return unexpected(raised.error() == mark_errc::busy
+                              ? id_error{id_errc::mark_busy, other_process_pause}
+                              : id_error{id_errc::mark_failed});
+    }
     // If the lock file was removed during the write, another process may have started at the old mark.
     if (!mark_lock_.is_held())
         return unexpected(id_error{id_errc::mark_busy, std::chrono::milliseconds(1)});
@@ -693,9 +736,9 @@ template <snowflake_layout Layout, class Clock, class Lease, class Mark, class S
 expected<void, id_error>
 snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::take_over_mark() {
     using coterie::detail::lock_outcome;
-    const lock_outcome outcome = mark_lock_.take(mark_, detail::lock_number<Layout>(*adopted_));
+    const lock_outcome outcome = lock_mark(*adopted_);
     if (outcome == lock_outcome::in_use)
-        return unexpected(id_error{id_errc::worker_in_use, std::chrono::milliseconds(10)});
+        return unexpected(id_error{id_errc::worker_in_use, other_process_pause});
     if (outcome == lock_outcome::failed) return unexpected(id_error{id_errc::mark_failed});
     if (const auto started = start_at_mark(); !started.has_value()) {
         mark_lock_.release();

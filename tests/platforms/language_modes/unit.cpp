@@ -9,6 +9,7 @@
 #include <coterie/core/assert.hpp>
 #include <coterie/core/detail/platform.hpp>
 #include <coterie/core/fields.hpp>
+#include <coterie/core/high_water_mark.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/id/layouts.hpp>
 #include <coterie/id/lease.hpp>
@@ -40,7 +41,7 @@ std::vector<std::byte> decode_and_encode(const std::vector<std::byte>& bytes) {
 }
 
 std::uint64_t snowflake_of_new_generator() {
-    id::snowflake_generator<id::layouts::twitter> generator(id::static_lease(1));
+    id::snowflake_generator generator(id::layouts::twitter{}, id::static_lease(1), no_mark());
     return generator.next().value().value();
 }
 

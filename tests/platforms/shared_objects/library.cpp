@@ -3,6 +3,7 @@
 
 #include <coterie/core/assert.hpp>
 #include <coterie/core/hash_key.hpp>
+#include <coterie/core/high_water_mark.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/id/generate.hpp>
 #include <coterie/id/layouts.hpp>
@@ -23,7 +24,7 @@ library first_library() {
         .ulid = [] { return id::generate_ulid().value(); },
         .snowflake =
             [] {
-                return id::snowflake_generator<own_layout>(id::static_lease(1))
+                return id::snowflake_generator(own_layout{}, id::static_lease(1), no_mark())
                     .next()
                     .value()
                     .value();

@@ -27,16 +27,6 @@ auto uninterrupted(Call call) noexcept {
     return result;
 }
 
-/// Returns whether `name` in `directory` is the open `file`, which may have been removed or replaced since it was
-/// opened. A link is not followed.
-inline bool has_name(int file, int directory, const std::string& name) noexcept {
-    struct stat opened = {};
-    struct stat named = {};
-    return ::fstat(file, &opened) == 0 &&
-           ::fstatat(directory, name.c_str(), &named, AT_SYMLINK_NOFOLLOW) == 0 &&
-           opened.st_dev == named.st_dev && opened.st_ino == named.st_ino;
-}
-
 /// An open file or directory, or none. What fails leaves its reason in errno.
 class descriptor {
 public:

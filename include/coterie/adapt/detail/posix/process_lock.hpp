@@ -6,41 +6,46 @@
 //
 // Neither lock of POSIX does that alone. A lock of fcntl ends when the process closes any descriptor of the file, as a
 // backup routine would. A lock of flock stays with a child, which may outlive its parent. So this class uses flock, and
-// keeps a list of the holders: they share one open file, and a child closes its copies.
+// keeps a table of the holders: they share one open file, and a child closes its copies.
 
 #include <fcntl.h>
 #include <pthread.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <array>
 #include <cerrno>
+#include <cstddef>
 #include <string>
 #include <utility>
 
 #include <coterie/adapt/detail/posix/descriptor.hpp>
+#include <coterie/adapt/detail/posix/file_lock.hpp>
+#include <coterie/core/detail/bits.hpp>
 #include <coterie/core/detail/platform.hpp>
 #include <coterie/core/detail/scope_exit.hpp>
-#include <coterie/core/high_water_mark.hpp>
 
-// Both language modes share the list, or one half of a mixed program would lock out the other.
+// Both language modes share the table, or one half of a mixed program would lock out the other.
 namespace coterie::COTERIE_DETAIL_SHARED_ABI::adapt::detail {
 
-struct lock_holder {
+struct lock_entry {
     int file = -1;
-    lock_holder* next = nullptr;
+    file_identity identity;
+    bool is_shared = false;
+    lock_entry* next = nullptr;
 };
 
-/// It has no destructor, so it works while the program ends.
-struct lock_holders {
+/// A hash table that allocates nothing and has no destructor, so it works in a fork handler and while the program ends.
+struct lock_table {
     // NOLINTBEGIN(misc-include-cleaner): <pthread.h> has these
     pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
-    pthread_once_t watches_forks = PTHREAD_ONCE_INIT;
+    pthread_once_t fork_handlers = PTHREAD_ONCE_INIT;
     // NOLINTEND(misc-include-cleaner)
-    lock_holder* first = nullptr;
+    bool watches_forks = false;
+    std::array<lock_entry*, 1024> buckets{};
 };
 
-COTERIE_DETAIL_PROCESS_WIDE inline lock_holders process_lock_holders;
+COTERIE_DETAIL_PROCESS_WIDE inline constinit lock_table process_locks;
 
 }  // namespace coterie::COTERIE_DETAIL_SHARED_ABI::adapt::detail
 
@@ -51,106 +56,119 @@ namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 /// On a file system without locks, `take` only opens the file. Thread safety: one thread at a time for each object.
 class process_lock {
 public:
-    using outcome = coterie::detail::lock_outcome;
-
     process_lock() = default;
     process_lock(const process_lock&) = delete;
     process_lock& operator=(const process_lock&) = delete;
     ~process_lock() { release(); }
 
-    /// Releases the present file, and tries once to lock this one. Creates it if it is missing.
-    [[nodiscard]] outcome take(std::string path) noexcept;
+    /// Releases the present file, and tries once to lock this one. Creates it if it is missing. Two objects of this
+    /// process hold it together only if both say `is_shared`.
+    [[nodiscard]] lock_outcome take(std::string path, bool is_shared) noexcept;
 
-    /// Returns whether the lock is held, and nobody has removed or replaced its file.
-    [[nodiscard]] bool is_held() const noexcept { return is_at(path_, self_.file); }
+    /// Returns whether the lock is known to be held, and nobody has removed or replaced its file.
+    [[nodiscard]] bool is_held() const noexcept {
+        return self_.file >= 0 && identity_of(AT_FDCWD, path_) == self_.identity;
+    }
 
     void release() noexcept;
 
 private:
-    using holder = v0::adapt::detail::lock_holder;
+    using holder = v0::adapt::detail::lock_entry;
 
-    static v0::adapt::detail::lock_holders& holders() noexcept {
-        return v0::adapt::detail::process_lock_holders;
+    static v0::adapt::detail::lock_table& table() noexcept {
+        return v0::adapt::detail::process_locks;
     }
 
-    static void lock_list() noexcept { ::pthread_mutex_lock(&holders().mutex); }
-    static void unlock_list() noexcept { ::pthread_mutex_unlock(&holders().mutex); }
+    static void lock_table() noexcept { ::pthread_mutex_lock(&table().mutex); }
+    static void unlock_table() noexcept { ::pthread_mutex_unlock(&table().mutex); }
 
     static void close_in_child() noexcept {
-        for (holder* each = holders().first; each != nullptr; each = each->next) {
-            ::close(std::exchange(each->file, -1));
+        for (holder*& first : table().buckets) {
+            for (; first != nullptr; first = first->next) ::close(std::exchange(first->file, -1));
         }
-        holders().first = nullptr;
-        unlock_list();
+        unlock_table();
     }
 
-    static int watch_forks() noexcept {
-        return ::pthread_once(&holders().watches_forks,
-                              [] { ::pthread_atfork(lock_list, unlock_list, close_in_child); });
+    /// Returns: whether a child of fork() will close its copies.
+    static bool watch_forks() noexcept {
+        ::pthread_once(&table().fork_handlers, [] {
+            table().watches_forks = ::pthread_atfork(lock_table, unlock_table, close_in_child) == 0;
+        });
+        return table().watches_forks;
     }
 
-    // A program's own fork handlers may use a lock. If they are registered later, they run while the list is free.
-    static inline const int watching_from_start = watch_forks();
+    // A program's own fork handlers may use a lock. If they are registered later, they run while the table is free.
+    static inline const bool is_watching_from_start = watch_forks();
 
-    static bool is_at(const std::string& path, int file) noexcept {
-        return file >= 0 && has_name(file, AT_FDCWD, path);
+    static holder*& bucket_of(const file_identity& file) noexcept {
+        auto& buckets = table().buckets;
+        return buckets[static_cast<std::size_t>(coterie::detail::mix64(file.inode) %
+                                                buckets.size())];
     }
 
-    /// Returns a holder of the file at `path` in this process, or null. Requires: the list is locked.
-    static const holder* find_holder(const std::string& path) noexcept {
-        const holder* found = holders().first;
-        while (found != nullptr && !is_at(path, found->file)) found = found->next;
+    /// Returns a holder of the file in this process, or null. Requires: the table is locked.
+    static const holder* find_holder(const file_identity& file) noexcept {
+        const holder* found = bucket_of(file);
+        while (found != nullptr && found->identity != file) found = found->next;
         return found;
     }
 
     static descriptor open(const std::string& path) noexcept {
         constexpr int flags = O_CREAT | O_NOFOLLOW | O_NONBLOCK;
         descriptor file(path, O_RDWR | flags);
-        if (file.is_open()) return file;
+        if (file.is_open() || errno != EACCES) return file;
         // A process of another user may have left the file. Only NFS needs write access for a lock.
         return {path, O_RDONLY | flags};
     }
 
-    /// Joins the list with a duplicate of a locked descriptor. Requires: the list is locked.
-    outcome share(int locked) noexcept {
+    /// Joins the table with a duplicate of a locked descriptor. Requires: the table is locked.
+    lock_outcome share(int locked, const file_identity& identity) noexcept {
         self_.file = ::fcntl(locked, F_DUPFD_CLOEXEC, 0);
-        if (self_.file < 0) return outcome::failed;
-        self_.next = std::exchange(holders().first, &self_);
-        return outcome::held;
+        if (self_.file < 0) return lock_outcome::failed;
+        self_.identity = identity;
+        self_.next = std::exchange(bucket_of(identity), &self_);
+        return lock_outcome::held;
     }
 
     holder self_;
     std::string path_;
 };
 
-inline process_lock::outcome process_lock::take(std::string path) noexcept {
+inline lock_outcome process_lock::take(std::string path, bool is_shared) noexcept {
     release();
     path_ = std::move(path);
-    watch_forks();  // A static object may come here before `watching_from_start` is initialized.
-    // A fork waits for the list, so no child gets a descriptor that is not in it.
-    lock_list();
-    const coterie::detail::scope_exit unlock(unlock_list);
-    if (const holder* const other = find_holder(path_)) return share(other->file);
+    self_.is_shared = is_shared;
+    // A static object may come here before `is_watching_from_start` is initialized.
+    if (!watch_forks()) return lock_outcome::failed;
+    // A fork waits for the table, so no child gets a descriptor that is not in it.
+    lock_table();
+    const coterie::detail::scope_exit unlock(unlock_table);
+    const auto named = identity_of(AT_FDCWD, path_);
+    if (!named.has_value() && errno != ENOENT) return lock_outcome::failed;
+    if (const holder* const other = named.has_value() ? find_holder(*named) : nullptr)
+        return is_shared && other->is_shared ? share(other->file, *named) : lock_outcome::in_use;
 
     const descriptor file = open(path_);
-    if (!file.is_open() || !file.is_regular()) return outcome::failed;
-    if (::flock(file.get(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) return outcome::in_use;
-    // The previous holder may have removed the file since it was opened here.
-    if (!is_at(path_, file.get())) return outcome::in_use;
-    // Whatever the umask, the next holder must be able to open a file that this process leaves behind.
+    if (!file.is_open() || !file.is_regular()) return lock_outcome::failed;
+    const lock_outcome locked = try_lock(file.get(), AT_FDCWD, path_);
+    if (locked != lock_outcome::held) return locked;
+    // Whatever the umask, the next holder must be able to open a file that this process leaves behind. This fails for
+    // the file of another user, who has done it already.
     ::fchmod(file.get(), 0644);
-    return share(file.get());
+    const auto opened = identity_of(file.get());
+    return opened.has_value() ? share(file.get(), *opened) : lock_outcome::failed;
 }
 
 inline void process_lock::release() noexcept {
     if (self_.file < 0) return;
-    lock_list();
-    holder** link = &holders().first;
+    lock_table();
+    holder** link = &bucket_of(self_.identity);
     while (*link != &self_) link = &(*link)->next;
     *link = self_.next;
-    if (is_held() && find_holder(path_) == nullptr) ::unlink(path_.c_str());
+    // If this fails, the file stays, and the next holder takes it.
+    if (find_holder(self_.identity) == nullptr && is_held()) ::unlink(path_.c_str());
     ::close(std::exchange(self_.file, -1));
-    unlock_list();
+    unlock_table();
 }
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail
