@@ -61,7 +61,7 @@ void measure_size(std::size_t replicas) {
         bench::measure(("vector_clock_compare_" + n + kind).c_str(), target,
                        [a, b](benchmark::State& state) {
                            for (auto _ : state) {
-                               benchmark::DoNotOptimize(a <=> b);
+                               benchmark::DoNotOptimize(compare(a, b));
                                benchmark::ClobberMemory();
                            }
                        });
@@ -102,9 +102,9 @@ void compare_clocks(benchmark::State& state, std::size_t size) {
     const double merge_target = size <= 32 ? 1 : usual_target;
     // The clocks are ordered, so that no comparison can stop early.
     sides.time("compare, same replicas", usual_target,
-               [](auto& p) { return p.compare(bench::complete, bench::ahead); });
+               [](auto& p) { return p.comparison(bench::complete, bench::ahead); });
     sides.time("compare, differing replicas", compare_target,
-               [](auto& p) { return p.compare(bench::lacking, bench::ahead); });
+               [](auto& p) { return p.comparison(bench::lacking, bench::ahead); });
     sides.time("merge, same replicas", usual_target,
                [](auto& p) { return p.merge(bench::complete, bench::ahead); });
     sides.time("merge, fewer replicas", merge_target,

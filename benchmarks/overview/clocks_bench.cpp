@@ -26,7 +26,7 @@ using bench::overview::row;
 template <class Clock>
 auto comparisons() {
     return each_call([earlier = counted_to<Clock>(1), later = counted_to<Clock>(2)](std::size_t) {
-        return earlier <=> later;
+        return compare(earlier, later);
     });
 }
 

@@ -67,9 +67,9 @@ public:
         return made_.at(s);
     }
 
-    std::optional<double> compare(shape a, shape b) {
+    std::optional<double> comparison(shape a, shape b) {
         if (!walks()) return std::nullopt;
-        return time_repeated([&x = clock(a), &y = clock(b)](std::size_t) { keep(x <=> y); });
+        return time_repeated([&x = clock(a), &y = clock(b)](std::size_t) { keep(compare(x, y)); });
     }
 
     std::optional<double> merge(shape into, shape from) {

@@ -70,7 +70,7 @@ struct sorted_clock {
         }
     }
 
-    friend std::partial_ordering operator<=>(const sorted_clock& a, const sorted_clock& b) {
+    friend std::partial_ordering compare(const sorted_clock& a, const sorted_clock& b) {
         bool is_behind = false, is_ahead = false;
         auto x = a.entries.begin(), y = b.entries.begin();
         while (x != a.entries.end() && y != b.entries.end()) {
@@ -86,6 +86,9 @@ struct sorted_clock {
             }
         }
         return order(is_behind || y != b.entries.end(), is_ahead || x != a.entries.end());
+    }
+    friend bool operator<=(const sorted_clock& a, const sorted_clock& b) {
+        return std::is_lteq(compare(a, b));
     }
 
 private:
@@ -132,7 +135,7 @@ struct hashed_clock {
         for (const auto& [replica, counter] : other.entries) raise(replica, counter);
     }
 
-    friend std::partial_ordering operator<=>(const hashed_clock& a, const hashed_clock& b) {
+    friend std::partial_ordering compare(const hashed_clock& a, const hashed_clock& b) {
         bool is_behind = false, is_ahead = false;
         std::size_t common = 0;
         for (const auto& [replica, counter] : a.entries) {
@@ -143,6 +146,9 @@ struct hashed_clock {
             is_ahead |= counter > theirs->second;
         }
         return order(is_behind || common < b.entries.size(), is_ahead || common < a.entries.size());
+    }
+    friend bool operator<=(const hashed_clock& a, const hashed_clock& b) {
+        return std::is_lteq(compare(a, b));
     }
 
 private:

@@ -64,8 +64,8 @@ struct sibling_carts {
         auto all = std::exchange(versions, {});
         all.insert(all.end(), other.versions.begin(), other.versions.end());
         for (const auto& v : all) {
-            const bool is_replaced =
-                std::ranges::any_of(all, [&](const version& w) { return v.at < w.at; });
+            const bool is_replaced = std::ranges::any_of(
+                all, [&](const version& w) { return happened_before(v.at, w.at); });
             const bool is_there =
                 std::ranges::any_of(versions, [&](const version& w) { return v.at == w.at; });
             if (!is_replaced && !is_there) versions.push_back(v);

@@ -17,10 +17,10 @@ const char* relation(const version& left, const version& right) {
     if (left == right) {
         return "equals";
     }
-    if (left < right) {
+    if (happened_before(left, right)) {
         return "is before";
     }
-    if (left > right) {
+    if (happened_before(right, left)) {
         return "is after";
     }
     return "is concurrent with";

@@ -102,7 +102,7 @@ std::size_t count_pairs(const std::vector<stamps>& all, auto holds) {
 /// Counts the pairs of a cause and an effect that one kind of clock puts in the wrong order.
 std::size_t count_inversions(const std::vector<stamps>& all, auto stamps::* clock) {
     return count_pairs(all, [clock](const stamps& cause, const stamps& effect) {
-        return cause.vector < effect.vector && effect.*clock <= cause.*clock;
+        return happened_before(cause.vector, effect.vector) && effect.*clock <= cause.*clock;
     });
 }
 

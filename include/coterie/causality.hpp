@@ -14,6 +14,7 @@
 #include <coterie/causality/hybrid_timestamp.hpp>
 #include <coterie/causality/lamport_clock.hpp>
 #include <coterie/causality/lamport_timestamp.hpp>
+#include <coterie/causality/partial_order.hpp>
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/causality/retired_replicas.hpp>
 #include <coterie/causality/stability_frontier.hpp>

@@ -28,7 +28,6 @@ using coterie::causality::clock_status;
 using coterie::causality::commit_wait;
 using coterie::causality::kernel_clock_error;
 using coterie::causality::manual_clock_error;
-using coterie::causality::surely_before;
 using coterie::test::millisecond_clock;
 using coterie::test::second_clock;
 using coterie::test::some_day;
@@ -153,7 +152,7 @@ TEST_CASE("a clock that nothing disciplines says so, at once or when it is asked
     CHECK(b.clock.now() == within(some_day + 100ms, 10ms));
     b.advance(1h);
     // The two intervals are an hour apart, so only the status keeps them from being ordered.
-    CHECK((undisciplined <=> b.clock.now()) == std::partial_ordering::unordered);
+    CHECK(compare(undisciplined, b.clock.now()) == std::partial_ordering::unordered);
     b.error.set({});
     b.advance(100ms);
     const auto unknown = b.clock.now();
@@ -211,27 +210,28 @@ TEST_CASE("intervals are in order where they do not overlap, and both are vouche
     const clock_interval a{t(0), t(10), synchronised};
     const clock_interval touches{t(10), t(20), synchronised};
     const clock_interval after{t(11), t(20), synchronised};
-    CHECK((a <=> a) == std::partial_ordering::equivalent);
-    CHECK((a <=> touches) == std::partial_ordering::unordered);
-    CHECK((a <=> after) == std::partial_ordering::less);
-    CHECK((after <=> a) == std::partial_ordering::greater);
-    CHECK(surely_before(a, after));
-    CHECK_FALSE(surely_before(after, a));
-    CHECK_FALSE(surely_before(a, touches));
-    CHECK_FALSE(surely_before(a, a));
-    const bool reads_well = a < after && after > a && a <= a && !(a < touches) && !(a >= touches);
+    CHECK(compare(a, a) == std::partial_ordering::equivalent);
+    CHECK(compare(a, touches) == std::partial_ordering::unordered);
+    CHECK(compare(a, after) == std::partial_ordering::less);
+    CHECK(compare(after, a) == std::partial_ordering::greater);
+    CHECK(happened_before(a, after));
+    CHECK_FALSE(happened_before(after, a));
+    CHECK_FALSE(happened_before(a, touches));
+    CHECK_FALSE(happened_before(a, a));
+    const bool reads_well =
+        a <= after && after >= a && a <= a && !(a <= touches) && !(a >= touches);
     CHECK(reads_well);
     for (const auto status : {clock_status::unknown, clock_status::not_synchronised}) {
         auto doubtful = after;
         doubtful.status = status;
-        CHECK((a <=> doubtful) == std::partial_ordering::unordered);
-        CHECK((doubtful <=> a) == std::partial_ordering::unordered);
-        CHECK_FALSE(surely_before(a, doubtful));
+        CHECK(compare(a, doubtful) == std::partial_ordering::unordered);
+        CHECK(compare(doubtful, a) == std::partial_ordering::unordered);
+        CHECK_FALSE(happened_before(a, doubtful));
         doubtful = a;
         doubtful.status = status;
-        CHECK_FALSE(surely_before(doubtful, after));
-        CHECK((a <=> doubtful) == std::partial_ordering::unordered);
-        CHECK((doubtful <=> doubtful) == std::partial_ordering::equivalent);
+        CHECK_FALSE(happened_before(doubtful, after));
+        CHECK(compare(a, doubtful) == std::partial_ordering::unordered);
+        CHECK(compare(doubtful, doubtful) == std::partial_ordering::equivalent);
     }
 }
 
@@ -246,9 +246,10 @@ TEST_CASE("the order of intervals is a partial order") {
     bool holds = true;
     for (const auto& a : some) {
         for (const auto& b : some) {
-            holds = holds && (((a <=> b) == 0) == (a == b)) && ((a < b) == (b > a));
-            if (!(a < b)) continue;
-            for (const auto& c : some) holds = holds && (!(b < c) || a < c);
+            holds = holds && ((compare(a, b) == 0) == (a == b)) && ((a <= b) == (b >= a));
+            if (!happened_before(a, b)) continue;
+            for (const auto& c : some)
+                holds = holds && (!happened_before(b, c) || happened_before(a, c));
         }
     }
     CHECK(holds);
@@ -328,7 +329,7 @@ TEST_CASE("after the commit wait the timestamp is past by every clock within its
         const auto there = b.clock.now();
         REQUIRE(there.earliest <= truth);
         REQUIRE(there.latest >= truth);
-        REQUIRE_FALSE(surely_before(there, stamp));
+        REQUIRE_FALSE(happened_before(there, stamp));
     }
 }
 
@@ -458,7 +459,7 @@ TEST_CASE("the kernel's clock says what the kernel says, whatever this host is")
     CHECK(now.earliest <= after);
     CHECK(now.latest >= before);
     if (now.status == clock_status::not_synchronised) {
-        CHECK((clock.now() <=> now) == std::partial_ordering::unordered);
+        CHECK(compare(clock.now(), now) == std::partial_ordering::unordered);
         CHECK(commit_wait(now) == nanoseconds::max());
     }
 }

@@ -129,7 +129,7 @@ void check_algebra() {
         const auto order =
             in_b ? (in_a ? std::partial_ordering::equivalent : std::partial_ordering::less)
                  : (in_a ? std::partial_ordering::greater : std::partial_ordering::unordered);
-        REQUIRE((a.context <=> b.context) == order);
+        REQUIRE(compare(a.context, b.context) == order);
         REQUIRE((a.context == b.context) == (a.plain == b.plain));
         REQUIRE(joined.context.includes(a.context));
 

@@ -87,7 +87,7 @@ TEST_CASE("a write replaces what its client has read, and nothing else") {
                     siblings other_way = stores[j];
                     other_way.merge(stores[i]);
                     REQUIRE(joined == other_way);
-                    const auto order = stores[i] <=> stores[j];
+                    const auto order = compare(stores[i], stores[j]);
                     REQUIRE((order <= 0) == (joined == stores[j]));
                     REQUIRE((order >= 0) == (joined == stores[i]));
                     stores[i].merge(stores[j]);

@@ -92,7 +92,7 @@ TEST_CASE("no gaps and no names of a peer make a causal_context slow") {
             context rest;
             g.measure("without", [&] { rest = both.without(a); });
             REQUIRE(rest == b);
-            g.measure("<=>", [&] { REQUIRE(a < both); });
+            g.measure("compare", [&] { REQUIRE(happened_before(a, both)); });
         });
     }
 }

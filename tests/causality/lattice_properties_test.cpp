@@ -50,11 +50,11 @@ retired_replicas<int> markers_of(const numbers& replicas) {
 
 template <class L>
 void check_partial_order(const L& a, const L& b, const L& c) {
-    const auto is_least = [](const L& x, const L& y) { return std::is_lteq(x <=> y); };
+    const auto is_least = [](const L& x, const L& y) { return std::is_lteq(compare(x, y)); };
     require(is_least(a, a));
-    require(std::is_eq(a <=> b) == (a == b));
+    require(std::is_eq(compare(a, b)) == (a == b));
     require(is_least(a, b) == (joined(a, b) == b));
-    require(std::is_lt(a <=> b) == std::is_gt(b <=> a));
+    require(std::is_lt(compare(a, b)) == std::is_gt(compare(b, a)));
     if (is_least(a, b) && is_least(b, c)) require(is_least(a, c));
     if (is_least(a, c) && is_least(b, c)) require(is_least(joined(a, b), c));
 }

@@ -15,6 +15,7 @@
 #include <coterie/causality/bounded_clock.hpp>
 #include <coterie/causality/causal_context.hpp>
 #include <coterie/causality/dotted_version_vector_set.hpp>
+#include <coterie/causality/partial_order.hpp>
 #include <coterie/causality/vector_clock.hpp>
 #include <coterie/causality/version_vector.hpp>
 #include <coterie/core/clock.hpp>
@@ -29,7 +30,7 @@ using causality::total_less;
 
 namespace {
 
-/// Checks the order and the hash against the type's own `<` and `==`, for all pairs.
+/// Checks the order and the hash against `happened_before` and `==`, for all pairs.
 template <class Clock>
 void check_as_keys(std::vector<Clock> clocks) {
     std::ranges::sort(clocks, total_less());
@@ -39,7 +40,7 @@ void check_as_keys(std::vector<Clock> clocks) {
         REQUIRE_FALSE(total_less()(*later, *later));
         for (auto earlier = clocks.begin(); earlier != later; ++earlier) {
             const bool is_same = *earlier == *later;
-            const bool is_cause_first = !(*later < *earlier);
+            const bool is_cause_first = !happened_before(*later, *earlier);
             const bool is_strict =
                 total_less()(*earlier, *later) != is_same && !total_less()(*later, *earlier);
             const bool hashes_agree =
@@ -122,12 +123,6 @@ TEST_CASE("total_less and std::hash take intervals that overlap or are not synch
         }
     }
     check_as_keys(intervals);
-}
-
-// This pins a documented limit: the standard's comparator uses `<`, which is the causal order.
-TEST_CASE("without total_less, a std::set takes concurrent clocks for one key") {
-    using clock = causality::vector_clock<std::string>;
-    CHECK(std::set<clock>{clock{{"ann", 1}}, clock{{"bob", 1}}}.size() == 1);
 }
 
 TEST_CASE("keyed_hash does not pass a clock in a struct to its std::hash, which has no secret") {

@@ -51,22 +51,9 @@ TEST_CASE("a replica that loses its state and keeps its incarnation hides its ne
     const vector_clock<> at_peer{{before, 2}};
     vector_clock<> same_incarnation;
     REQUIRE(same_incarnation.increment(before).has_value());
-    CHECK(same_incarnation < at_peer);
+    CHECK(happened_before(same_incarnation, at_peer));
 
     vector_clock<> new_incarnation;
     REQUIRE(new_incarnation.increment(causality::replica_id{1, 2}).has_value());
     CHECK(concurrent(new_incarnation, at_peer));
 }
-
-namespace with_own_function {
-
-template <class T>
-bool concurrent(const T& a, const T& b) {
-    return !(a < b) && !(b < a);
-}
-
-TEST_CASE("a program's own concurrent takes precedence") {
-    CHECK(concurrent(vector_clock<>(), vector_clock<>()));
-}
-
-}  // namespace with_own_function

@@ -98,10 +98,10 @@ void check_algebra() {
         const auto order =
             less ? (greater ? std::partial_ordering::equivalent : std::partial_ordering::less)
                  : (greater ? std::partial_ordering::greater : std::partial_ordering::unordered);
-        REQUIRE((a.vector <=> b.vector) == order);
+        REQUIRE(compare(a.vector, b.vector) == order);
         REQUIRE((a.vector == b.vector) == (a.plain == b.plain));
         using clock = causality::vector_clock<Replica>;
-        REQUIRE((clock(a.vector) <=> clock(b.vector)) == order);
+        REQUIRE(compare(clock(a.vector), clock(b.vector)) == order);
 
         both<Replica> joined = a;
         joined.vector.merge(b.vector);
@@ -157,7 +157,7 @@ TEST_CASE("a vector clock stamps events so that stamps compare as events are cau
         }
         for (std::size_t x = 0; x < events.size(); ++x) {
             for (std::size_t y = 0; y < x; ++y) {
-                REQUIRE((events[y].stamp <=> events[x].stamp) ==
+                REQUIRE(compare(events[y].stamp, events[x].stamp) ==
                         (events[x].past[y] ? std::partial_ordering::less
                                            : std::partial_ordering::unordered));
             }
@@ -169,7 +169,7 @@ TEST_CASE("a replica of which no event was seen is not in a vector (Setu#39)") {
     causality::version_vector<> none, zero;
     zero.raise(r, 0);
     CHECK(zero == none);
-    CHECK((zero <=> none) == std::partial_ordering::equivalent);
+    CHECK(compare(zero, none) == std::partial_ordering::equivalent);
     CHECK(encode(zero) == encode(none));
     CHECK_FALSE(none.contains({r, 0}));
     zero.raise(r, 1);

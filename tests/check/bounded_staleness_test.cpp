@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/causality/version_vector.hpp>
 #include <coterie/check/history.hpp>
 #include <coterie/check/verdict.hpp>
 #include <coterie/check/versioned_access.hpp>
@@ -95,4 +96,27 @@ TEST_CASE("staleness says how much") {
           "client 1 read a version that was 2 behind");
     CHECK(check::stale_by_at_most(std::size_t{2}, span_of(log)));
     CHECK(check::stale_by_at_most(nanoseconds::max(), span_of(log)));
+}
+
+TEST_CASE("staleness with version vectors counts each write that a read has not seen") {
+    using vector = causality::version_vector<int>;
+    const auto read_of = [](const vector& seen) {
+        return std::vector<check::versioned_access<int, vector>>{
+            {1, writes, 7, {{1, 1}}, at(0), at(1)},
+            {2, writes, 7, {{2, 1}}, at(0), at(2)},
+            {1, writes, 7, {{1, 2}}, at(2), at(3)},
+            {3, reads, 7, seen, at(10), at(11)}};
+    };
+    const auto all = read_of({{1, 2}, {2, 1}});
+    CHECK(check::stale_by_at_most(nanoseconds(0), span_of(all)));
+    CHECK(check::stale_by_at_most(0, span_of(all)));
+
+    const auto of_first_client = read_of({{1, 2}});
+    CHECK(check::stale_by_at_most(nanoseconds(7), span_of(of_first_client)).offending == ids{1, 3});
+    CHECK(check::stale_by_at_most(nanoseconds(8), span_of(of_first_client)));
+    CHECK(check::stale_by_at_most(0, span_of(of_first_client)).offending == ids{1, 3});
+
+    const auto of_second_client = read_of({{2, 1}});
+    CHECK(check::stale_by_at_most(1, span_of(of_second_client)).offending == ids{0, 2, 3});
+    CHECK(check::stale_by_at_most(2, span_of(of_second_client)));
 }

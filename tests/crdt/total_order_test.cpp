@@ -23,6 +23,7 @@
 #include <coterie/causality/lamport_timestamp.hpp>
 #include <coterie/causality/vector_clock.hpp>
 #include <coterie/causality/version_vector.hpp>
+#include <coterie/core/fields.hpp>
 #include <coterie/crdt/extreme_register.hpp>
 #include <coterie/crdt/lww_register.hpp>
 
@@ -73,6 +74,10 @@ public:
 
 class bit_set {
 public:
+    bit_set() = default;
+    explicit bit_set(unsigned bits) : bits_(bits) {}
+
+    bool operator==(const bit_set&) const = default;
     std::partial_ordering operator<=>(const bit_set& other) const {
         return bits_ == other.bits_ ? std::partial_ordering::equivalent
                                     : std::partial_ordering::unordered;
@@ -80,6 +85,9 @@ public:
 
 private:
     unsigned bits_ = 0;
+
+public:
+    COTERIE_FIELDS(bits_)
 };
 
 using seconds = std::chrono::duration<double>;
@@ -91,12 +99,20 @@ static_assert(are<order_kind::total_but_for_nan, float, double, std::optional<do
                   std::map<std::string, double>, std::variant<int, double>, record<double>,
                   record<std::optional<record<double>>>, derived<int>, tree, vouched>);
 static_assert(are<order_kind::unknown, celsius, record<celsius>, std::vector<celsius>>);
+static_assert(are<order_kind::partial, bit_set, std::pair<double, bit_set>,
+                  std::tuple<int, std::vector<bit_set>>, std::array<bit_set, 2>,
+                  std::map<int, bit_set>, record<bit_set>, derived<bit_set>,
+                  derived<std::optional<bit_set>>, derived<record<bit_set>>>);
+
+template <class... T>
+constexpr bool are_refused = (!crdt::detail::may_be_totally_ordered<T> && ...);
+
+static_assert(!are_refused<int> && !are_refused<record<double>> && !are_refused<celsius>);
 static_assert(
-    are<order_kind::partial, clock_type, causality::version_vector<>, causality::causal_context<>,
-        causality::dotted_version_vector_set<double>, causality::clock_interval, bit_set,
-        std::pair<double, clock_type>, std::tuple<int, std::vector<clock_type>>,
-        std::array<clock_type, 2>, std::map<int, clock_type>, record<clock_type>,
-        derived<clock_type>, derived<std::optional<clock_type>>, derived<record<clock_type>>>);
+    are_refused<bit_set, clock_type, causality::version_vector<>, causality::causal_context<>,
+                causality::dotted_version_vector_set<double>, causality::clock_interval,
+                std::pair<double, clock_type>, std::tuple<int, std::vector<clock_type>>,
+                std::array<clock_type, 2>, std::map<int, clock_type>, record<clock_type>>);
 
 constexpr double not_a_number = std::numeric_limits<double>::quiet_NaN();
 
@@ -150,4 +166,8 @@ TEST_CASE("an lww_register breaks a tie of partially ordered values by their enc
         return last_seen().assign_at(1, time, clock);
     };
     check_ascending<last_seen>({{}, at(1, 1), at(1, 2), at(1, 3), at(2, 1)});
+
+    using last_set = crdt::lww_register<bit_set, int, int>;
+    const auto with = [](unsigned bits) { return last_set().assign_at(1, 1, bit_set(bits)); };
+    check_ascending<last_set>({{}, with(1), with(2), with(4)});
 }

@@ -7,8 +7,13 @@
 #include <coterie/crdt/lww_register.hpp>
 
 #if COTERIE_MUST_FAIL
-#include <coterie/causality/vector_clock.hpp>
-using value = std::tuple<int, coterie::causality::vector_clock<>>;
+#include <compare>
+struct subset {
+    unsigned bits = 0;
+    bool operator==(const subset&) const = default;
+    std::partial_ordering operator<=>(const subset& other) const;
+};
+using value = std::tuple<int, subset>;
 #else
 using value = std::tuple<int, double>;
 #endif

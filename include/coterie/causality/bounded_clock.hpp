@@ -29,6 +29,7 @@
 #endif
 
 #include <coterie/causality/detail/clock_as_key.hpp>
+#include <coterie/causality/partial_order.hpp>  // IWYU pragma: export
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/environment_parts.hpp>
@@ -154,6 +155,7 @@ private:
 ///
 /// That holds if the status is `synchronised`. If it is `not_synchronised`, the interval is a guess. If it is
 /// `unknown`, the interval is all of time. Both have no order with any other interval.
+/// Partially ordered: `happened_before(a, b)` is true if `a` ended before `b` began. Intervals that overlap are `concurrent`.
 struct clock_interval {
     wall_time earliest = wall_time::min();
     wall_time latest = wall_time::max();
@@ -161,19 +163,17 @@ struct clock_interval {
 
     friend constexpr bool operator==(const clock_interval&, const clock_interval&) = default;
 
-    /// Compares two intervals: less if `a` ended before `b` began; equivalent if they are the same; unordered if they
-    /// overlap, or if one of them is not synchronised. A partial order: to sort intervals, pass `total_less` from
-    /// version_vector.hpp.
-    friend constexpr std::partial_ordering operator<=>(const clock_interval& a,
-                                                       const clock_interval& b) noexcept;
+private:
+    friend constexpr std::partial_ordering causal_ordering(const clock_interval& a,
+                                                           const clock_interval& b) noexcept {
+        if (a == b) return std::partial_ordering::equivalent;
+        if (a.status == clock_status::synchronised && b.status == clock_status::synchronised) {
+            if (a.latest < b.earliest) return std::partial_ordering::less;
+            if (b.latest < a.earliest) return std::partial_ordering::greater;
+        }
+        return std::partial_ordering::unordered;
+    }
 };
-
-/// Returns true if `a` was taken before `b`, whatever the errors of the clocks were.
-[[nodiscard]] constexpr bool surely_before(const clock_interval& a,
-                                           const clock_interval& b) noexcept {
-    return a.status == clock_status::synchronised && b.status == clock_status::synchronised &&
-           a.latest < b.earliest;
-}
 
 /// Returns how long to wait until `t` is in the past on every machine.
 ///
@@ -341,14 +341,6 @@ constexpr nanoseconds grain() noexcept {
 }
 
 }  // namespace detail
-
-constexpr std::partial_ordering operator<=>(const clock_interval& a,
-                                            const clock_interval& b) noexcept {
-    if (a == b) return std::partial_ordering::equivalent;
-    if (surely_before(a, b)) return std::partial_ordering::less;
-    if (surely_before(b, a)) return std::partial_ordering::greater;
-    return std::partial_ordering::unordered;
-}
 
 constexpr std::chrono::nanoseconds commit_wait(const clock_interval& now, wall_time t) noexcept {
     using std::chrono::nanoseconds;

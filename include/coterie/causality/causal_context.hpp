@@ -27,6 +27,7 @@
 #include <coterie/causality/detail/pinnable.hpp>
 #include <coterie/causality/dot.hpp>
 #include <coterie/causality/error.hpp>
+#include <coterie/causality/partial_order.hpp>  // IWYU pragma: export
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/causality/version_vector.hpp>
 #include <coterie/core/assert.hpp>
@@ -54,14 +55,11 @@ struct context_access;
 
 /// The set of events that a replica has seen, with gaps.
 ///
-/// A regular type, partially ordered by inclusion, and totally by `total_less`. Equal sets are equal values.
+/// A regular type, partially ordered by inclusion: see `compare` and `total_less`. Equal sets are equal values.
 /// Complexity: as version_vector, and logarithmic in the number of gaps. Thread safety: only concurrent reads are safe.
 template <replica_name Replica = replica_id>
 class causal_context {
 public:
-    /// Says that two of these may be unordered, so that no CRDT sorts by them.
-    static constexpr bool is_totally_ordered = false;
-
     using range = dot_range<Replica>;
 
     /// Returns true if an event is in the set.
@@ -145,11 +143,6 @@ public:
         ranges.take_run(r, max_counter);
     }
 
-    friend std::partial_ordering operator<=>(const causal_context& a, const causal_context& b) {
-        const bool less = b.includes(a), greater = a.includes(b);
-        if (less) return greater ? std::partial_ordering::equivalent : std::partial_ordering::less;
-        return greater ? std::partial_ordering::greater : std::partial_ordering::unordered;
-    }
     friend bool operator==(const causal_context& a, const causal_context& b) {
         return a.read().seen == b.read().seen && a.read().cloud == b.read().cloud;
     }
@@ -157,6 +150,12 @@ public:
 private:
     friend struct codec<causal_context>;
     friend struct detail::context_access;
+
+    friend std::partial_ordering causal_ordering(const causal_context& a, const causal_context& b) {
+        const bool less = b.includes(a), greater = a.includes(b);
+        if (less) return greater ? std::partial_ordering::equivalent : std::partial_ordering::less;
+        return greater ? std::partial_ordering::greater : std::partial_ordering::unordered;
+    }
 
     struct parts {
         version_vector<Replica> seen;

@@ -28,6 +28,7 @@
 #include <coterie/causality/detail/clock_as_key.hpp>
 #include <coterie/causality/dot.hpp>
 #include <coterie/causality/error.hpp>
+#include <coterie/causality/partial_order.hpp>  // IWYU pragma: export
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/causality/version_vector.hpp>
 #include <coterie/core/detail/printer.hpp>
@@ -40,15 +41,12 @@ namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
 /// The values of one key that no later write has replaced.
 ///
-/// A regular type, partially ordered. `total_less` orders it totally, if its values have a total order, or no `<` and a
-/// codec.
+/// A regular type, partially ordered by what it has seen: see `compare`. `total_less` orders it totally, if its values
+/// have a total order, or no `<` and a codec.
 /// Complexity: linear in the number of servers and of siblings. Thread safety: only concurrent reads are safe.
 template <std::regular Value, replica_name Replica = replica_id>
 class dotted_version_vector_set {
 public:
-    /// Says that two of these may be unordered, so that no CRDT sorts by them.
-    static constexpr bool is_totally_ordered = false;
-
     /// The type of the context, which a client returns to say what it has read.
     using context_type = version_vector<Replica>;
 
@@ -103,21 +101,22 @@ public:
     /// Adds the values of `other`, and removes each value that the other side has seen and replaced.
     void merge(const dotted_version_vector_set& other);
 
-    /// Compares what both have seen: less if `b` has seen all that `a` has, and so on.
-    friend std::partial_ordering operator<=>(const dotted_version_vector_set& a,
-                                             const dotted_version_vector_set& b) {
-        if (a == b) return std::partial_ordering::equivalent;
-        dotted_version_vector_set joined = a;
-        joined.merge(b);
-        if (joined == b) return std::partial_ordering::less;
-        return joined == a ? std::partial_ordering::greater : std::partial_ordering::unordered;
-    }
     friend bool operator==(const dotted_version_vector_set&,
                            const dotted_version_vector_set&) = default;
 
 private:
     friend struct codec<dotted_version_vector_set>;
     friend struct detail::clock_as_key<dotted_version_vector_set>;
+
+    /// Compares what both have seen: less if `b` has seen all that `a` has, and so on.
+    friend std::partial_ordering causal_ordering(const dotted_version_vector_set& a,
+                                                 const dotted_version_vector_set& b) {
+        if (a == b) return std::partial_ordering::equivalent;
+        dotted_version_vector_set joined = a;
+        joined.merge(b);
+        if (joined == b) return std::partial_ordering::less;
+        return joined == a ? std::partial_ordering::greater : std::partial_ordering::unordered;
+    }
 
     // Of a server's writes the last so many are alive: values[i] is that of counter - i.
     struct server {

@@ -25,6 +25,7 @@
 #include <coterie/causality/detail/clock_as_key.hpp>
 #include <coterie/causality/dot.hpp>
 #include <coterie/causality/error.hpp>
+#include <coterie/causality/partial_order.hpp>  // IWYU pragma: export
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/causality/version_vector.hpp>
 #include <coterie/core/detail/printer.hpp>
@@ -35,8 +36,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
 /// Shows which of two events knew of the other, or that neither did.
 ///
-/// A regular type, partially ordered by causality. To sort it, or to use it as a key of a std::set or std::map, pass
-/// `total_less`.
+/// A regular type, partially ordered by causality: see `happened_before`, `concurrent` and `total_less`.
 /// Complexity: as version_vector. Thread safety: only concurrent reads are safe.
 template <replica_name Replica = replica_id>
 class vector_clock {
@@ -45,9 +45,6 @@ public:
     using const_iterator = version_vector<Replica>::const_iterator;
     /// \copydoc const_iterator
     using iterator = const_iterator;
-
-    /// Says that two of these may be unordered, so that no CRDT sorts by them.
-    static constexpr bool is_totally_ordered = false;
 
     vector_clock() = default;
     explicit vector_clock(version_vector<Replica> events) : events_(std::move(events)) {}
@@ -80,12 +77,13 @@ public:
     /// \copydoc begin
     [[nodiscard]] const_iterator end() const noexcept { return events_.end(); }
 
-    friend std::partial_ordering operator<=>(const vector_clock& a, const vector_clock& b) {
-        return a.events_ <=> b.events_;
-    }
     friend bool operator==(const vector_clock&, const vector_clock&) = default;
 
 private:
+    friend std::partial_ordering causal_ordering(const vector_clock& a, const vector_clock& b) {
+        return causal_ordering(a.events_, b.events_);
+    }
+
     version_vector<Replica> events_;
 };
 

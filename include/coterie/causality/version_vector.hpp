@@ -26,10 +26,10 @@
 #include <coterie/causality/detail/counter_table.hpp>
 #include <coterie/causality/dot.hpp>
 #include <coterie/causality/error.hpp>
+#include <coterie/causality/partial_order.hpp>  // IWYU pragma: export
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/core/assert.hpp>
 #include <coterie/core/detail/cursor_iterator.hpp>
-#include <coterie/core/detail/last_resort.hpp>
 #include <coterie/core/detail/printer.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
@@ -42,7 +42,7 @@ class vector_clock;
 
 /// The number of events of each replica that somebody has seen.
 ///
-/// A regular type, partially ordered. To sort it, or to use it as a key of a std::set or std::map, pass `total_less`.
+/// A regular type, partially ordered: see `happened_before`, `concurrent` and `total_less`.
 /// Complexity: look-ups are logarithmic in the number of replicas. Merge and comparison are linear, and fast if both
 /// have the same replicas. Thread safety: only concurrent reads are safe.
 template <replica_name Replica = replica_id>
@@ -54,9 +54,6 @@ public:
     using const_iterator = coterie::detail::cursor_iterator<cursor>;
     /// \copydoc const_iterator
     using iterator = const_iterator;
-
-    /// Says that two of these may be unordered, so that no CRDT sorts by them.
-    static constexpr bool is_totally_ordered = false;
 
     version_vector() = default;
 
@@ -101,15 +98,16 @@ public:
     /// Removes a replica, as if no event of it had been seen. Use it for replicas that are retired everywhere.
     void forget(const Replica& r) { seen_.erase(r); }
 
-    friend std::partial_ordering operator<=>(const version_vector& a, const version_vector& b) {
-        return compare(a.seen_, b.seen_);
-    }
     friend bool operator==(const version_vector&, const version_vector&) = default;
 
 private:
     friend struct codec<version_vector>;
     template <replica_name>
     friend class vector_clock;
+
+    friend std::partial_ordering causal_ordering(const version_vector& a, const version_vector& b) {
+        return compare(a.seen_, b.seen_);
+    }
 
     struct cursor {
         const detail::counter_table<Replica>* table;
@@ -123,31 +121,6 @@ private:
     };
 
     detail::counter_table<Replica> seen_;
-};
-
-/// Returns whether each of two vectors, clocks or contexts has seen an event that the other has not.
-template <class T>
-    requires(!T::is_totally_ordered) && std::three_way_comparable<T>
-[[nodiscard]] bool concurrent(const T& a, coterie::detail::last_resort<const T> b) {
-    return (a <=> b.value) == std::partial_ordering::unordered;
-}
-
-/// Orders clocks totally, with each cause before its effects.
-///
-/// With `<`, a std::set or a std::map takes concurrent clocks for one key, and a sort may put an effect before its cause.
-///
-///   std::map<causality::vector_clock<>, std::string, causality::total_less> versions;
-///   std::ranges::sort(log, causality::total_less(), &event::clock);
-///
-/// It takes a version_vector, vector_clock, causal_context, dotted_version_vector_set or clock_interval. If `a < b`,
-/// then `a` comes first. Of two concurrent clocks, the same one comes first on every node. Only equal clocks tie.
-/// These types also have a std::hash. Complexity: linear in the size of the clocks.
-struct total_less {
-    /// Returns whether `a` comes before `b`.
-    template <detail::keyable_clock Clock>
-    [[nodiscard]] constexpr bool operator()(const Clock& a, const Clock& b) const {
-        return detail::clock_as_key<Clock>::is_less(a, b);
-    }
 };
 
 // --- details ---------------------------------------------------------------------------------------

@@ -8,7 +8,7 @@
 //   const check::verdict w = check::stale_by_at_most(2, std::span(std::as_const(log)));   // versions
 //
 // A read is judged as of its beginning, and a write counts once it has completed. So a read cannot miss a write that
-// overlaps it. The versions of a key are ordered totally.
+// overlaps it. Versions may be ordered partially. Then a read also misses each write that is concurrent with its version.
 // Source: Bailis et al., "Probabilistically Bounded Staleness for Practical Partial Quorums", PVLDB 5(8), 2012.
 
 #include <algorithm>
@@ -30,16 +30,17 @@ namespace coterie::inline COTERIE_DETAIL_ABI::check {
 /// Checks that reads lag by at most a time.
 ///
 /// No read may see a version that was replaced more than `bound` before the read began. Offending: the indices of the
-/// write of a newer version, and of the read. Key: ordered. Complexity: n log n.
-template <class Key, std::totally_ordered Version>
+/// write of a newer version, and of the read. Key: ordered.
+/// Complexity: n log n if versions are ordered totally.
+template <class Key, class Version>
 [[nodiscard]] verdict stale_by_at_most(std::chrono::nanoseconds bound,
                                        std::span<const versioned_access<Key, Version>> log);
 
 /// Checks that reads lag by at most a number of versions.
 ///
 /// Offending: the indices of the writes of the newer versions, and of the read. Key: ordered. Complexity: n log n, and
-/// moving at most 8 n bytes for a write.
-template <class Key, std::totally_ordered Version>
+/// moving at most 8 n bytes for a write. If versions have no `<`, each read is compared with all writes of its key.
+template <class Key, class Version>
 [[nodiscard]] verdict stale_by_at_most(std::size_t versions,
                                        std::span<const versioned_access<Key, Version>> log);
 
@@ -82,33 +83,44 @@ verdict replay(const Log& log, std::chrono::nanoseconds delay, Start start, Writ
 
 }  // namespace detail
 
-template <class Key, std::totally_ordered Version>
+template <class Key, class Version>
 verdict stale_by_at_most(std::chrono::nanoseconds bound,
                          std::span<const versioned_access<Key, Version>> log) {
-    std::size_t newest = log.size();  // of the writes so far; none: the size of the log
+    std::vector<std::size_t> newest;  // of the writes so far: one, but where some are concurrent
     return detail::replay(
-        log, bound, [&] { newest = log.size(); },
+        log, bound, [&] { newest.clear(); },
         [&](std::size_t write) {
-            if (newest == log.size() || log[newest].version < log[write].version) newest = write;
+            const Version& version = log[write].version;
+            const auto covers = [&](std::size_t w) { return version <= log[w].version; };
+            if (std::any_of(newest.begin(), newest.end(), covers)) return;
+            std::erase_if(newest, [&](std::size_t w) { return log[w].version <= version; });
+            newest.push_back(write);
         },
         [&](std::size_t read) -> verdict {
-            if (newest == log.size() || log[newest].version <= log[read].version) return {};
-            const auto late = log[read].invoked - log[newest].completed;
-            return detail::no("client " + std::to_string(log[read].client) +
-                                  " missed a version that had been there for " +
-                                  std::to_string(late.count()) + " ns",
-                              {newest, read});
+            for (const std::size_t write : newest) {
+                if (log[write].version <= log[read].version) continue;
+                const auto late = log[read].invoked - log[write].completed;
+                return detail::no("client " + std::to_string(log[read].client) +
+                                      " missed a version that had been there for " +
+                                      std::to_string(late.count()) + " ns",
+                                  {write, read});
+            }
+            return {};
         });
 }
 
-template <class Key, std::totally_ordered Version>
+template <class Key, class Version>
 verdict stale_by_at_most(std::size_t versions,
                          std::span<const versioned_access<Key, Version>> log) {
-    std::vector<std::size_t> writes;  // that have completed, by version
+    std::vector<std::size_t> writes;  // that have completed; by version, if that order is total
+    // Returns the start of the writes that a version lacks, which are the last ones.
     const auto newer_than = [&](const Version& v) {
-        return std::upper_bound(
-            writes.begin(), writes.end(), v,
-            [&](const Version& x, std::size_t w) { return x < log[w].version; });
+        const auto is_seen = [&](std::size_t w) { return log[w].version <= v; };
+        if constexpr (std::totally_ordered<Version>) {
+            return std::partition_point(writes.begin(), writes.end(), is_seen);
+        } else {
+            return std::partition(writes.begin(), writes.end(), is_seen);
+        }
     };
     return detail::replay(
         log, std::chrono::nanoseconds(0), [&] { writes.clear(); },

@@ -67,8 +67,9 @@ verdict in_session_order(session_log<Key, Version> log, access_kind earlier, acc
         for (const std::size_t before : greatest) {
             if (a.kind != later) break;
             // What two writes make is never the same.
-            const bool is_beyond = later == access_kind::write ? log[before].version < a.version
-                                                               : log[before].version <= a.version;
+            const bool is_beyond =
+                log[before].version <= a.version &&
+                (later == access_kind::read || !(a.version <= log[before].version));
             if (!is_beyond)
                 return no("client " + std::to_string(a.client) + " " + what, {before, i});
         }

@@ -4,7 +4,7 @@
 // Reads and writes with their versions, for session_guarantees.hpp and bounded_staleness.hpp. Versions come from the
 // system under test: a number, a hybrid timestamp, a version vector.
 
-#include <compare>
+#include <concepts>
 #include <cstdint>
 
 #include <coterie/check/history.hpp>
@@ -21,9 +21,11 @@ enum class access_kind : std::uint8_t {
 /// A completed read or write, with its version.
 ///
 /// A read has the version that it saw, a write the version that it made. A key that nobody has written has the version
-/// Version().
+/// Version(). Versions need `<=` alone, which may be a partial order.
 template <class Key, class Version>
-    requires std::three_way_comparable<Version, std::partial_ordering>
+    requires requires(const Version& version) {
+        { version <= version } -> std::convertible_to<bool>;
+    }
 struct versioned_access {
     client_id client;
     access_kind kind;

@@ -11,7 +11,6 @@
 // Guarantees: the largest (smallest) assignment is never lost. Loses: all others. A value with a NaN loses against
 // every value without one.
 
-#include <concepts>
 #include <optional>
 #include <type_traits>
 #include <utility>
@@ -110,8 +109,8 @@ private:
 
 /// A register that keeps the largest value that was assigned.
 ///
-/// A regular type; a lattice.
-template <std::totally_ordered T>
+/// A regular type; a lattice. Requires: T is totally ordered.
+template <class T>
 class max_register : public detail::extreme_register<max_register<T>, T, true> {
 public:
     /// The number of the type in an envelope.
@@ -120,8 +119,8 @@ public:
 
 /// A register that keeps the smallest value that was assigned.
 ///
-/// A regular type; a lattice.
-template <std::totally_ordered T>
+/// A regular type; a lattice. Requires: T is totally ordered.
+template <class T>
 class min_register : public detail::extreme_register<min_register<T>, T, false> {
 public:
     /// The number of the type in an envelope.

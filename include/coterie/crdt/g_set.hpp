@@ -24,19 +24,19 @@
 #include <coterie/crdt/detail/layered_set.hpp>
 #include <coterie/crdt/detail/sorted_rows.hpp>
 #include <coterie/crdt/detail/total_order.hpp>
-#include <coterie/crdt/lattice.hpp>
+#include <coterie/crdt/lattice.hpp>  // IWYU pragma: export
 #include <coterie/crdt/wire_type.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
-template <sorted_key T>
+template <class T>
 class two_phase_set;
 
 /// A set that only grows.
 ///
 /// A regular type; a lattice. Elements lie sorted in chunks of 128. Complexity: contains and add logarithmic, plus a
 /// chunk; merge linear, and for a small delta an add for each element. Thread safety: only concurrent reads are safe.
-template <sorted_key T>
+template <class T>
 class g_set : public detail::journaled<g_set<T>> {
     static_assert(detail::check_sorted_key<T>());
 
@@ -121,7 +121,7 @@ private:
 /// A set where a removed element never comes back.
 ///
 /// A regular type; a lattice. Complexity: as g_set. Thread safety: only concurrent reads are safe.
-template <sorted_key T>
+template <class T>
 class two_phase_set : public detail::journaled<two_phase_set<T>> {
     struct cursor;
 

@@ -39,10 +39,6 @@ template <class T>
 concept register_value =
     std::totally_ordered<T> || (std::equality_comparable<T> && coterie::detail::has_encoding<T>);
 
-/// The key or the element of a sorted CRDT. A protobuf message passes, so that the CRDT can say why it is refused.
-template <class T>
-concept sorted_key = std::totally_ordered<T> || coterie::detail::holds_protobuf<T>;
-
 /// A replicated value: `merge` takes states in any order, and repetitions do no harm.
 ///
 /// Laws: merge is commutative, associative and idempotent. `a <= b` is true if and only if merging a into b changes

@@ -43,8 +43,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 /// A regular type; a lattice. Rows lie sorted by key, in chunks of up to 128. Complexity: find logarithmic; assign
 /// and remove as that, plus a chunk; merge linear, and for a small delta an assignment for each row. Thread safety:
 /// only concurrent reads are safe.
-template <sorted_key Key, register_value Value,
-          std::totally_ordered Timestamp = causality::hybrid_timestamp,
+template <class Key, register_value Value, class Timestamp = causality::hybrid_timestamp,
           causality::replica_name Replica = causality::replica_id>
 class lww_map : public detail::journaled<lww_map<Key, Value, Timestamp, Replica>> {
     static_assert(detail::check_sorted_key<Key>() && detail::check_time_order<Timestamp>());
@@ -342,8 +341,7 @@ private:
 
 // --- details ---------------------------------------------------------------------------------------
 
-template <sorted_key Key, register_value Value, std::totally_ordered Timestamp,
-          causality::replica_name Replica>
+template <class Key, register_value Value, class Timestamp, causality::replica_name Replica>
 void lww_map<Key, Value, Timestamp, Replica>::merge(const lww_map& other) {
     if (&other == this) return;
     if (other.rows() == 1) {

@@ -16,7 +16,6 @@
 // not compile. What has a NaN loses against all else, as a timestamp and in a tie of values.
 // Source: Shapiro et al., INRIA RR-7506, 2011, section 3.2.1.
 
-#include <concepts>
 #include <optional>
 #include <tuple>
 #include <type_traits>
@@ -42,7 +41,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 ///
 /// A regular type; a lattice. It keeps the assignment with the largest (timestamp, replica, value). Complexity:
 /// constant, plus comparing and copying values. Thread safety: only concurrent reads are safe.
-template <register_value T, std::totally_ordered Timestamp = causality::hybrid_timestamp,
+template <register_value T, class Timestamp = causality::hybrid_timestamp,
           causality::replica_name Replica = causality::replica_id>
 class lww_register {
     static_assert(detail::check_time_order<Timestamp>() && detail::check_order<Replica>());

@@ -79,7 +79,7 @@ struct innermost {
 /// alive. An update can build it too. With string or integer keys, changes also fill a hash table of 16 to 32 bytes
 /// for each key, which finds most keys in constant time. Copies omit both.
 /// Thread safety: only concurrent reads are safe.
-template <sorted_key Key, lattice Value, causality::replica_name Replica = causality::replica_id>
+template <class Key, lattice Value, causality::replica_name Replica = causality::replica_id>
 class or_map
     : public detail::causal_value<
           or_map<Key, Value, Replica>,
@@ -436,7 +436,7 @@ struct innermost<or_map<Key, Value, Replica>> : innermost<Value> {};
 }  // namespace detail
 
 // The value has its part of the store, and the context, while f works on it: nothing is copied.
-template <sorted_key Key, lattice Value, causality::replica_name Replica>
+template <class Key, lattice Value, causality::replica_name Replica>
 class or_map<Key, Value, Replica>::lent_value {
 public:
     lent_value(or_map& map, const Key& key) : map_(&map), at_(map.state_.store().place_for(key)) {
@@ -466,7 +466,7 @@ private:
     rows_type::place at_;
 };
 
-template <sorted_key Key, lattice Value, causality::replica_name Replica>
+template <class Key, lattice Value, causality::replica_name Replica>
 template <class F>
 std::optional<crdt_errc> or_map<Key, Value, Replica>::update_lent(const Replica& r, const Key& key,
                                                                   F& f, or_map& delta) {
@@ -499,7 +499,7 @@ std::optional<crdt_errc> or_map<Key, Value, Replica>::update_lent(const Replica&
 }
 
 // A copy of the value is changed, and takes the place of what it was made of; of a counter, that is one replica's share.
-template <sorted_key Key, lattice Value, causality::replica_name Replica>
+template <class Key, lattice Value, causality::replica_name Replica>
 template <class F>
 std::optional<crdt_errc> or_map<Key, Value, Replica>::update_copy(const Replica& r, const Key& key,
                                                                   F& f, or_map& delta) {
@@ -535,7 +535,7 @@ std::optional<crdt_errc> or_map<Key, Value, Replica>::update_copy(const Replica&
     return std::nullopt;
 }
 
-template <sorted_key Key, lattice Value, causality::replica_name Replica>
+template <class Key, lattice Value, causality::replica_name Replica>
 bool or_map<Key, Value, Replica>::add_to_share(const Replica& r, const Key& key,
                                                detail::amount amount, bool is_down, or_map& delta) {
     const std::size_t side = is_down ? 1 : 0;
@@ -569,7 +569,7 @@ bool or_map<Key, Value, Replica>::add_to_share(const Replica& r, const Key& key,
     return true;
 }
 
-template <sorted_key Key, lattice Value, causality::replica_name Replica>
+template <class Key, lattice Value, causality::replica_name Replica>
 auto or_map<Key, Value, Replica>::add_amount(const Replica& r, const Key& key,
                                              detail::amount amount, bool is_down)
     -> expected<or_map, crdt_errc> {
@@ -587,7 +587,7 @@ auto or_map<Key, Value, Replica>::add_amount(const Replica& r, const Key& key,
     return delta;
 }
 
-template <sorted_key Key, lattice Value, causality::replica_name Replica>
+template <class Key, lattice Value, causality::replica_name Replica>
 template <class V>
 void or_map<Key, Value, Replica>::replace(const Key& key, rows_type::place found,
                                           const value_store& old,

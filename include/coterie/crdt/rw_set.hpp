@@ -31,7 +31,7 @@
 #include <coterie/crdt/detail/keyed_stores.hpp>
 #include <coterie/crdt/detail/total_order.hpp>
 #include <coterie/crdt/error.hpp>
-#include <coterie/crdt/lattice.hpp>
+#include <coterie/crdt/lattice.hpp>  // IWYU pragma: export
 #include <coterie/crdt/wire_type.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
@@ -40,7 +40,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 ///
 /// A regular type; a lattice. Complexity: contains, add and remove logarithmic in the number of elements; merge as
 /// that of an or_map. Thread safety: only concurrent reads are safe.
-template <sorted_key T, causality::replica_name Replica = causality::replica_id>
+template <class T, causality::replica_name Replica = causality::replica_id>
 class rw_set : public detail::causal_value<
                    rw_set<T, Replica>,
                    detail::keyed_stores<T, detail::dot_values<bool, Replica>, Replica>, Replica> {

@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// The total order and the std::hash of the clocks whose `<` is partial.
-//
-// std::less is not specialised, because the sets and maps of libc++ 22 ignore a specialisation: a program would be
-// right with one standard library, and lose keys with the other.
+// The total order and the std::hash of the partially ordered clocks.
 
 #include <cstddef>
 #include <cstdint>

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// Finds types that are only partially ordered. std::totally_ordered checks the syntax alone, so it accepts a
-// vector_clock. Replicas that sort or break ties by such a type diverge.
+// Finds types that are only partially ordered. Replicas that sort or break ties by such a type diverge. The library's
+// clocks have no `<`, but a user's type may have a partial one, and std::totally_ordered checks the syntax alone.
 //
-// `<=>` gives std::partial_ordering both for a vector_clock and for a struct of doubles, and the struct is a sound
-// value. So the parts of such a type decide: the members of an aggregate, or the arguments of a template. A class can
-// also say which it is, by `static constexpr bool is_totally_ordered`.
+// `<=>` gives std::partial_ordering both for a set that is ordered by inclusion and for a struct of doubles, and the
+// struct is a sound value. So the parts of such a type decide: the members of an aggregate, or the arguments of a
+// template. A class can also say which it is, by `static constexpr bool is_totally_ordered`.
 
 #include <compare>
 #include <concepts>
@@ -126,46 +126,56 @@ template <class T>
     "constexpr bool is_totally_ordered = true;` to the class")]]
 constexpr void warn_of_unknown_order() {}
 
-/// Refuses a partially ordered element, key or value: `static_assert(detail::check_order<T>());`.
+template <class T>
+concept may_be_totally_ordered =
+    std::totally_ordered<T> && order_kind_of<T>() != order_kind::partial;
+
+/// Refuses an element, key or value without a total order: `static_assert(detail::check_order<T>());`.
 ///
 /// A class that hides its members gets a warning only, because it may be a sound wrapper of a double.
 template <class T>
 constexpr bool check_order() {
-    static_assert(order_kind_of<T>() != order_kind::partial,
+    static_assert(may_be_totally_ordered<T>,
                   "the elements, keys and values of this CRDT must be totally ordered, but this "
-                  "type is only partially ordered, as a vector_clock is: replicas would diverge. "
-                  "Use a type whose <=> gives std::strong_ordering");
+                  "type has no order, or only a partial one as a vector_clock has: "
+                  "replicas would diverge. Use a type whose <=> gives std::strong_ordering");
     if constexpr (order_kind_of<T>() == order_kind::unknown) warn_of_unknown_order<T>();
     return true;
 }
 
+/// An order would not cure such a key, so it gets only the message of check_key.
+template <class T>
+concept unordered_protobuf = !std::totally_ordered<T> && coterie::detail::holds_protobuf<T>;
+
 /// Refuses what cannot be the key or the element of a sorted CRDT.
 template <class T>
 constexpr bool check_sorted_key() {
-    return check_order<T>() && coterie::detail::check_key<T>();
+    if constexpr (!unordered_protobuf<T>) check_order<T>();
+    return coterie::detail::check_key<T>();
 }
 
-/// Refuses a partially ordered timestamp, as check_order does, with advice of its own.
+/// Refuses a timestamp without a total order, as check_order does, with advice of its own.
 template <class Timestamp>
 constexpr bool check_time_order() {
-    static_assert(order_kind_of<Timestamp>() != order_kind::partial,
-                  "a timestamp must be totally ordered, but this type is only partially ordered, "
-                  "as a vector_clock is: replicas would diverge. Use a hybrid_timestamp or a "
-                  "lamport_timestamp, or keep concurrent values in an mv_register");
+    static_assert(may_be_totally_ordered<Timestamp>,
+                  "a timestamp must be totally ordered, but this type has no order, or only a "
+                  "partial one as a vector_clock has: replicas would diverge. Use a "
+                  "hybrid_timestamp or a lamport_timestamp, or "
+                  "keep concurrent values in an mv_register");
     if constexpr (order_kind_of<Timestamp>() == order_kind::unknown)
         warn_of_unknown_order<Timestamp>();
     return true;
 }
 
 /// Returns whether the value `a` loses against `b` when timestamps and replicas are equal. Any total order will do
-/// for that, so partially ordered values are compared by their encodings.
+/// for that, so values with a partial order, or with none, are compared by their encodings.
 template <class T>
 constexpr bool loses_tie(const T& a, const T& b) {
     if constexpr (requires { requires order_kind_of<T>() == order_kind::partial&& encodable<T>; }) {
         if (std::is_constant_evaluated()) return coterie::encode(a) < coterie::encode(b);
         return coterie::detail::encoding<T>::compare(a, b) < 0;
     } else {
-        static_assert(check_order<T>());
+        if constexpr (std::totally_ordered<T>) static_assert(check_order<T>());
         return coterie::detail::is_less_value(a, b);
     }
 }
