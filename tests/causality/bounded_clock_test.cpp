@@ -77,6 +77,8 @@ TEST_CASE("a clock's status has a text") {
     CHECK(to_string(clock_status::synchronised) == "synchronised");
     CHECK(to_string(clock_status::not_synchronised) == "not synchronised");
     CHECK(to_string(clock_status::unknown) == "unknown");
+    CHECK(to_string(clock_status::drift_only) ==
+          "drift only: the time daemon seems to write no error, so set additional_error");
     CHECK(to_string(static_cast<clock_status>(9)) == "not a clock status");
 }
 
@@ -221,7 +223,8 @@ TEST_CASE("intervals are in order where they do not overlap, and both are vouche
     const bool reads_well =
         a <= after && after >= a && a <= a && !(a <= touches) && !(a >= touches);
     CHECK(reads_well);
-    for (const auto status : {clock_status::unknown, clock_status::not_synchronised}) {
+    for (const auto status :
+         {clock_status::unknown, clock_status::not_synchronised, clock_status::drift_only}) {
         auto doubtful = after;
         doubtful.status = status;
         CHECK(compare(a, doubtful) == std::partial_ordering::unordered);
@@ -290,7 +293,8 @@ TEST_CASE("a commit waits until its timestamp is surely past") {
     CHECK(commit_wait(within(some_day, 0ns)) == 1ns);
     CHECK(commit_wait({wall_time::min(), wall_time::max(), synchronised}) == nanoseconds::max());
     CHECK(commit_wait({wall_time::min(), some_day, synchronised}, some_day) == nanoseconds::max());
-    for (const auto status : {clock_status::unknown, clock_status::not_synchronised}) {
+    for (const auto status :
+         {clock_status::unknown, clock_status::not_synchronised, clock_status::drift_only}) {
         auto doubtful = now;
         doubtful.status = status;
         CHECK(commit_wait(doubtful) == nanoseconds::max());
@@ -416,18 +420,81 @@ TEST_CASE(
             nanoseconds::max());
 }
 
-// Source: timesyncd-manager.c of systemd, clockadj.c of linuxptp, and sys_timex.c of chrony.
-TEST_CASE("the error of a daemon that writes no bound is reported as drift only") {
-    using causality::detail::is_drift_only;
-    for (const std::int64_t seconds_since_update : {0, 1, 32, 2048}) {
-        const std::int64_t drift = 500 * seconds_since_update;
-        CHECK(is_drift_only(drift, 0, {}));           // systemd-timesyncd
-        CHECK(is_drift_only(drift, 16'000'000, {}));  // phc2sys
-        CHECK(!is_drift_only(drift, 0, {.additional_error = 50ms}));
-        CHECK(!is_drift_only(drift + 12'000, 140, {}));  // chronyd with an NTP server
-        CHECK(!is_drift_only(drift + 3, 0, {}));         // chronyd with a reference clock
+namespace {
+
+/// A kernel whose daemon has cleared STA_UNSYNC. Its errors are in microseconds.
+struct played_kernel {
+    int max_error = 0;
+    int estimated_error = 0;
+    causality::kernel_clock_options options{};
+
+    [[nodiscard]] clock_error_bound read() const noexcept {
+        timex answer{};
+        answer.maxerror = max_error;
+        answer.esterror = estimated_error;
+        answer.tolerance = 500 << 16;
+        return causality::detail::reading_of(TIME_OK, answer, options);
     }
-    CHECK(!is_drift_only(16'000'000, 16'000'000, {}));  // no daemon
+
+    [[nodiscard]] clock_interval interval_at(wall_time shown) const {
+        using clock = bounded_clock<manual_clock, played_kernel, manual_steady_clock>;
+        return clock({}, manual_clock(shown), *this).now();
+    }
+};
+
+}  // namespace
+
+// Source: timesyncd-manager.c of systemd, clockadj.c of linuxptp, and sys_timex.c of chrony.
+TEST_CASE("a daemon that writes no error gives no bound until the user states the error") {
+    constexpr int of_timesyncd = 0;
+    constexpr int of_phc2sys = 16'000'000;
+    for (const int estimated_error : {of_timesyncd, of_phc2sys}) {
+        for (const int seconds_since_update : {0, 1, 32, 2048}) {
+            played_kernel kernel{500 * seconds_since_update, estimated_error};
+            // The clock of the first event is 10 ms ahead, and that of the second 10 ms behind.
+            const clock_interval first = kernel.interval_at(some_day + 10ms);
+            const clock_interval second = kernel.interval_at(some_day + 1ms - 10ms);
+            CHECK(first ==
+                  clock_interval{wall_time::min(), wall_time::max(), clock_status::drift_only});
+            CHECK_FALSE(happened_before(second, first));
+            CHECK(commit_wait(first, some_day - 1h) == nanoseconds::max());
+
+            kernel.options.additional_error = 50ms;
+            const nanoseconds error = 50ms + 500us * seconds_since_update;
+            CHECK(kernel.interval_at(some_day) == within(some_day, error));
+            CHECK(commit_wait(kernel.interval_at(some_day)) == 2 * error + 1ns);
+        }
+    }
+}
+
+TEST_CASE("a daemon with an estimated error gives a bound, whatever its maximum error is") {
+    for (int max_error = 12'000; max_error <= 13'000; ++max_error) {
+        REQUIRE(played_kernel{max_error, 140}.interval_at(some_day) ==
+                within(some_day, 1us * max_error));
+    }
+}
+
+TEST_CASE("an additional error of zero lifts the refusal of a good daemon that looks alike") {
+    // With a reference clock, the estimated error is less than a microsecond.
+    std::vector<int> refused;
+    for (int max_error = 0; max_error <= 1000; ++max_error) {
+        played_kernel kernel{max_error, 0};
+        if (kernel.interval_at(some_day).status != synchronised) refused.push_back(max_error);
+        kernel.options.additional_error = 0ns;
+        REQUIRE(kernel.interval_at(some_day) == within(some_day, 1us * max_error));
+    }
+    CHECK(refused == std::vector{0, 500, 1000});
+}
+
+TEST_CASE("a stated error does not make a clock without a daemon synchronised") {
+    timex answer{};
+    answer.status = STA_UNSYNC;
+    answer.maxerror = answer.esterror = 16'000'000;
+    using causality::detail::reading_of;
+    CHECK(reading_of(TIME_ERROR, answer, {}).status == clock_status::not_synchronised);
+    CHECK(reading_of(TIME_ERROR, answer, {.additional_error = 0ns}).status ==
+          clock_status::not_synchronised);
+    CHECK(reading_of(-1, timex{}, {}).status == clock_status::unknown);
 }
 
 // This pins a documented limit: the clock has no other witness of the true time.
@@ -449,7 +516,7 @@ TEST_CASE("the kernel's clock says what the kernel says, whatever this host is")
         CHECK(bound.status == clock_status::not_synchronised);
     }
     const auto wider = kernel_clock_error({.additional_error = 1h}).read();
-    CHECK(wider.status == bound.status);
+    CHECK(wider.status == (bound.status == clock_status::drift_only ? synchronised : bound.status));
     if (state >= 0) CHECK(wider.max_error >= 1h);
     bounded_clock clock;
     const auto before = system_clock::now();

@@ -80,12 +80,13 @@ TEST_CASE("options of the kernel's clock error") {
     using options = causality::kernel_clock_options;
     test::option_rows<options> good, bad;
     SET_ALONE(good, rule) = causality::kernel_clock_rule::max_error;
+    SET_ALONE(good, additional_error) = seconds(0);
     SET_ALONE(good, additional_error) = seconds(1);
     SET_ALONE(good, additional_error) = test::no_time_limit;
     test::check_good(good, [](const options& o) {
         const auto bound = causality::kernel_clock_error(o).read();
         CHECK((bound.status == causality::clock_status::unknown ||
-               bound.max_error >= o.additional_error));
+               bound.max_error >= o.additional_error.value_or(seconds(0))));
     });
 
     SET_ALONE(bad, additional_error) = nanoseconds(-1);

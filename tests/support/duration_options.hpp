@@ -6,6 +6,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <type_traits>
@@ -77,6 +78,13 @@ void check_duration(const Options& options, Time& field, std::string_view path,
         if (takes_no_limit)
             check_duration_message(options.find_bad(), path, "held in a coarser unit");
     }
+}
+
+template <class Options, class Time>
+void check_duration(const Options& options, std::optional<Time>& field, std::string_view path,
+                    bool takes_no_limit) {
+    check_duration_message(options.find_bad(), path, "");
+    check_duration(options, field.emplace(), path, takes_no_limit);
 }
 
 }  // namespace coterie::test

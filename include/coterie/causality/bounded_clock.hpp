@@ -21,6 +21,7 @@
 #include <compare>
 #include <concepts>
 #include <cstdint>
+#include <optional>
 #include <type_traits>
 #include <utility>
 
@@ -43,6 +44,9 @@ enum class clock_status : std::uint8_t {
     unknown,           ///< nothing is known about the error of the clock
     not_synchronised,  ///< the kernel says that no daemon sets the clock
     synchronised,      ///< the true time is within the bounds
+    /// The daemon seems to write no error of its own, as systemd-timesyncd and phc2sys do. The kernel's error is then only
+    /// the drift since the last update, which is no bound. To do: set `kernel_clock_options::additional_error`.
+    drift_only,
 };
 
 [[nodiscard]] constexpr const char* describe(clock_status status) noexcept {
@@ -50,6 +54,8 @@ enum class clock_status : std::uint8_t {
         case clock_status::unknown: return "unknown";
         case clock_status::not_synchronised: return "not synchronised";
         case clock_status::synchronised: return "synchronised";
+        case clock_status::drift_only:
+            return "drift only: the time daemon seems to write no error, so set additional_error";
     }
     return "not a clock status";
 }
@@ -61,9 +67,6 @@ struct clock_error_bound {
     std::chrono::nanoseconds max_error{0};
     /// The time by which the error may grow in each second: NTP's frequency tolerance.
     std::chrono::nanoseconds drift_per_second{0};
-    /// True if the daemon seems to write no error of its own, as systemd-timesyncd and phc2sys do. `max_error` then
-    /// covers only the drift since its last update, and is no bound. To do: set `additional_error`.
-    bool is_drift_only = false;
 
     friend constexpr bool operator==(const clock_error_bound&, const clock_error_bound&) = default;
 };
@@ -87,14 +90,19 @@ enum class kernel_clock_rule : std::uint8_t {
 struct kernel_clock_options {
     /// When the clock counts as synchronised.
     kernel_clock_rule rule = kernel_clock_rule::sync_flag;
-    /// Added to the kernel's maximum error. Not negative. Use it for daemons that set the maximum error to zero:
-    /// systemd-timesyncd and phc2sys. Use it also for an offset that a daemon has measured but not yet corrected.
-    std::chrono::nanoseconds additional_error{0};
+    /// The error that the daemon does not write, such as an offset that it has not yet corrected. Not negative.
+    ///
+    /// It is added to the kernel's maximum error. Once it is set, the status is never `drift_only`. systemd-timesyncd and
+    /// phc2sys write no error, so state all of it. Zero says that the daemon writes its whole error.
+    std::optional<std::chrono::nanoseconds> additional_error = std::nullopt;
 
     /// Returns the name of the first invalid option and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
-        COTERIE_DETAIL_REFUSE_OVERFLOW(additional_error);
-        if (additional_error.count() < 0) return "additional_error: expected 0 or more";
+        if (!additional_error.has_value()) return nullptr;
+        if (coterie::detail::is_overflowed(*additional_error)) {
+            return "additional_error" COTERIE_DETAIL_OVERFLOWED;
+        }
+        if (additional_error->count() < 0) return "additional_error: expected 0 or more";
         return nullptr;
     }
 };
@@ -154,7 +162,7 @@ private:
 /// The interval that the true time is in, both ends included. Requires: earliest <= latest.
 ///
 /// That holds if the status is `synchronised`. If it is `not_synchronised`, the interval is a guess. If it is
-/// `unknown`, the interval is all of time. Both have no order with any other interval.
+/// `unknown` or `drift_only`, the interval is all of time. These have no order with any other interval.
 /// Partially ordered: `happened_before(a, b)` is true if `a` ended before `b` began. Intervals that overlap are `concurrent`.
 struct clock_interval {
     wall_time earliest = wall_time::min();
@@ -378,7 +386,9 @@ constexpr clock_interval bounded_clock<Clock, Source, SteadyClock>::now() {
         wall = detail::nanoseconds_of(clock_.now());
         step = detail::stepped(wall_then_, wall, steady_then_, steady);
     }
-    if (bound_.status == clock_status::unknown) return {};
+    if (bound_.status == clock_status::unknown || bound_.status == clock_status::drift_only) {
+        return {.status = bound_.status};
+    }
     auto error = detail::drifted(bound_.drift_per_second, detail::apart(steady_then_, steady));
     error = detail::add(detail::add(error, bound_.max_error), step);
     using reading = decltype(clock_.now());
@@ -412,14 +422,13 @@ constexpr bool is_out_of_bounds(int state, unsigned status, std::int64_t max_err
 /// Whether the kernel's errors, in microseconds, look like those of a daemon that resets the maximum error to zero.
 ///
 /// The kernel then adds exactly 500 each second. systemd-timesyncd also writes an estimated error of zero, and phc2sys
-/// leaves the 16 s of the boot there. A good daemon with a reference clock can write the same numbers by chance, so the
-/// result must not change the status.
-constexpr bool is_drift_only(std::int64_t max_error, std::int64_t estimated_error,
-                             const kernel_clock_options& options) noexcept {
+/// leaves the 16 s of the boot there. A good daemon with a reference clock can write the same numbers. Its earlier
+/// numbers prove nothing, because another daemon may have taken over. So only the user can tell the two apart.
+constexpr bool is_drift_only(std::int64_t max_error, std::int64_t estimated_error) noexcept {
     constexpr std::int64_t growth_per_second = 500;
     const bool has_estimate = estimated_error > 0 && estimated_error < largest_max_error;
     const bool is_reset = max_error < largest_max_error && max_error % growth_per_second == 0;
-    return is_reset && !has_estimate && options.additional_error.count() == 0;
+    return is_reset && !has_estimate;
 }
 
 /// What adjtimex returned and said: microseconds, and parts in a million times 2^16.
@@ -436,8 +445,21 @@ constexpr clock_error_bound bound_of(int state, unsigned status, std::int64_t ma
                               ? is_out_of_bounds(state, status, max_error)
                               : is_free(state, status);
     return {.status = is_loose ? clock_status::not_synchronised : clock_status::synchronised,
-            .max_error = add(std::chrono::microseconds(max_error), options.additional_error),
+            .max_error = add(std::chrono::microseconds(max_error),
+                             options.additional_error.value_or(nanoseconds(0))),
             .drift_per_second = nanoseconds((tolerance * 1000 + 0xFFFF) >> 16)};
+}
+
+/// Returns the error by all that adjtimex returned and said.
+constexpr clock_error_bound reading_of(int state, const timex& answer,
+                                       const kernel_clock_options& options) noexcept {
+    clock_error_bound bound = bound_of(state, static_cast<unsigned>(answer.status), answer.maxerror,
+                                       answer.tolerance, options);
+    if (bound.status == clock_status::synchronised && !options.additional_error.has_value() &&
+        is_drift_only(answer.maxerror, answer.esterror)) {
+        bound.status = clock_status::drift_only;
+    }
+    return bound;
 }
 
 }  // namespace detail
@@ -445,11 +467,7 @@ constexpr clock_error_bound bound_of(int state, unsigned status, std::int64_t ma
 inline clock_error_bound kernel_clock_error::read() const noexcept {
     timex t{};  // no modes: nothing is changed
     const int state = ::adjtimex(&t);
-    clock_error_bound bound =
-        detail::bound_of(state, static_cast<unsigned>(t.status), t.maxerror, t.tolerance, options_);
-    bound.is_drift_only = bound.status == clock_status::synchronised &&
-                          detail::is_drift_only(t.maxerror, t.esterror, options_);
-    return bound;
+    return detail::reading_of(state, t, options_);
 }
 
 // NOLINTEND(misc-include-cleaner)
