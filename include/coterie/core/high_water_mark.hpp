@@ -56,6 +56,7 @@ struct no_mark {
     /// The risk is chosen by this name, so `{}` does not make one.
     explicit no_mark() = default;
 
+    /// Returns the minimum. `store` does nothing.
     [[nodiscard]] static expected<sys_milliseconds, mark_errc> load() noexcept {
         return sys_milliseconds::min();
     }
