@@ -16,7 +16,7 @@ namespace {
 
 using namespace coterie::quorum;
 
-constexpr node_set nodes = node_set::all(64);
+constexpr node_set nodes = node_set::below(64);
 
 [[gnu::noinline]] int bit_count(std::uint64_t word) { return std::popcount(word); }
 
@@ -53,8 +53,8 @@ void measure_answers(const char* name, const Rule& rule) {
         std::size_t node = 0;
         for (auto _ : state) benchmark::DoNotOptimize(f.answer(node++ % 64));
     });
-    static std::array<std::uint32_t, 64> weights;
-    weights.fill(3);
+    std::array<node_weight, 64> weights{};
+    for (const unsigned node : nodes) weights[node] = {.node = node, .weight = 3};
     measure_answers("tally_answer_majority", majority_of(nodes));
     measure_answers("tally_answer_joint", both_of{majority_of(nodes), count_of{20, nodes}});
     measure_answers("tally_answer_weighted", weight_of{97, weights});

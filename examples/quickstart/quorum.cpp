@@ -10,9 +10,9 @@
 
 using namespace coterie;
 
-// Put your request here. In this one, replica 1 is down.
+// Put your request here. In this one, replica 2 is down.
 bool write_to(unsigned replica) {
-    return replica != 1;
+    return replica != 2;
 }
 
 int main() {
@@ -23,8 +23,8 @@ int main() {
     std::cout << sizes << " tolerates " << sizes.failures_tolerated() << " failure\n";
 
     // After each response, the tally says whether the write has its quorum.
-    const auto replicas = quorum::node_set::all(sizes.n);
-    quorum::tally responses(sizes.write_rule(), replicas);
+    const auto replicas = quorum::node_set::of({1, 2, 3});
+    quorum::tally responses(sizes.write_rule(replicas), replicas);
     for (const unsigned replica : replicas) {
         if (write_to(replica)) {
             responses.answered(replica);

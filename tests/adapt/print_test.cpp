@@ -201,7 +201,7 @@ TEST_CASE("sets and maps print the same text in all four ways") {
 }
 
 TEST_CASE("quorum values print the same text in all four ways") {
-    const quorum::node_set three = quorum::node_set::all(3);
+    const quorum::node_set three = quorum::node_set::below(3);
     prints(quorum::nrw{5, 2, 3}, "N=5, R=2, W=3");
     prints(three, "{0, 1, 2}");
     prints(quorum::majority_of(three), "2 of {0, 1, 2}");

@@ -188,7 +188,7 @@ TEST_CASE("quorums are what counting names gives, for every set") {
                 const vote_result expected = agree(c, names, granted) ? vote_result::won
                                              : is_quorum              ? vote_result::pending
                                                                       : vote_result::lost;
-                wrong += quorums.votes(granted, node_set::all(size) - set) != expected;
+                wrong += quorums.votes(granted, node_set::below(size) - set) != expected;
             }
         }
         CHECK(wrong == 0);
@@ -215,7 +215,7 @@ TEST_CASE("who elects by one configuration hears of all that was committed by it
             const auto after = quorum_config::of(*to, names).value();
             std::size_t missed = 0;
             for (std::uint64_t word = 0; word < 32; ++word) {
-                const node_set one(word), others = node_set::all(5) - one;
+                const node_set one(word), others = node_set::below(5) - one;
                 missed +=
                     before.is_commit_quorum(one) && after.votes(others, one) == vote_result::won;
                 missed +=
@@ -249,7 +249,7 @@ TEST_CASE("64 voters commit as well") {
     }
     // 33 voters have 31 or more.
     CHECK(quorums_of(c).committed(indexes) == 31);
-    CHECK(quorums_of(c).voters() == node_set::all(64));
+    CHECK(quorums_of(c).voters() == node_set::below(64));
 }
 
 TEST_CASE("a rule says who elects and who commits") {
@@ -295,8 +295,9 @@ TEST_CASE("no step of a change lets two leaders be elected") {
         bool can_split = false;
         for (std::uint64_t word = 0; word < 64; ++word) {
             const node_set set(word);
-            can_split = can_split || (before.votes(set, {}) == vote_result::won &&
-                                      after.votes(node_set::all(6) - set, {}) == vote_result::won);
+            can_split =
+                can_split || (before.votes(set, {}) == vote_result::won &&
+                              after.votes(node_set::below(6) - set, {}) == vote_result::won);
         }
         CHECK(!can_split);
         ++steps;

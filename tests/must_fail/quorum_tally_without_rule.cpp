@@ -13,4 +13,4 @@ struct rule {
 #endif
 };
 
-coterie::quorum::tally votes(rule{}, coterie::quorum::node_set::all(3));
+coterie::quorum::tally votes(rule{}, coterie::quorum::node_set::below(3));

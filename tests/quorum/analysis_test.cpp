@@ -37,7 +37,7 @@ double price_of(node_set set, const std::vector<double>& prices) {
 /// The fewest nodes without which no quorum is left, less one.
 unsigned resilience_by_trial(const expression& some) {
     unsigned fewest = 64;
-    const node_set all = node_set::all(some.node_count());
+    const node_set all = node_set::below(some.node_count());
     for (std::uint64_t word = 0; word <= all.word(); ++word)
         if (!some.is_quorum(all - node_set(word))) fewest = std::min(fewest, node_set(word).size());
     return fewest - 1;

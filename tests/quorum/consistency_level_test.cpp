@@ -87,7 +87,7 @@ void for_each_level(const std::vector<unsigned>& replicas, Check check) {
 TEST_CASE("a level is satisfied by the sets that its documentation says") {
     for (const auto& replicas : topologies()) {
         for_each_level(replicas, [&](level_at at) {
-            const auto rule = level_rule::of(replicas, at);
+            const auto rule = level_rule::numbered_from_zero(replicas, at);
             const node_set every(sets_of(replicas) - 1);
             REQUIRE(rule.has_value() == satisfies(replicas, at, every));
             if (!rule.has_value()) {
@@ -108,8 +108,8 @@ TEST_CASE("levels miss each other if and only if two of their sets do", "[slow]"
                 const auto miss = find_miss(replicas, read, write);
                 const bool fit = read.level != level::any &&
                                  (!is_serial(write.level) || is_serial(read.level)) &&
-                                 level_rule::of(replicas, read).has_value() &&
-                                 level_rule::of(replicas, write).has_value();
+                                 level_rule::numbered_from_zero(replicas, read).has_value() &&
+                                 level_rule::numbered_from_zero(replicas, write).has_value();
                 REQUIRE(miss.has_value() == fit);
                 if (!fit) return;
                 // The sets grow with the write's nodes: it is enough to read all that it has not written.
@@ -162,7 +162,8 @@ TEST_CASE("a write at ANY may be on no replica, which no read sees") {
         CHECK(find_miss(pair, {read, 0}, {level::any, 0}).value()->write.empty());
     }
     CHECK(judge(pair, level::any, level::all).error() == level_errc::write_only);
-    tally hinted(level_rule::of(single, {level::any, 0}).value(), node_set::all(3));
+    tally hinted(level_rule::numbered_from_zero(single, {level::any, 0}).value(),
+                 node_set::below(3));
     for (unsigned node = 0; node < 3; ++node) CHECK(hinted.failed(node) == verdict::reached);
 }
 
@@ -182,16 +183,18 @@ TEST_CASE("serial reads see conditional writes of the same reach, and writes of 
 
 TEST_CASE("EACH_QUORUM cannot go on without a data centre, QUORUM over three can") {
     constexpr std::array<unsigned, 3> replicas{3, 3, 3};
-    tally each(level_rule::of(replicas, {level::each_quorum, 0}).value(), node_set::all(9));
+    tally each(level_rule::numbered_from_zero(replicas, {level::each_quorum, 0}).value(),
+               node_set::below(9));
     CHECK(each.failed(0) == verdict::possible);
     CHECK(each.failed(1) == verdict::impossible);
-    tally quorum(level_rule::of(replicas, {level::quorum, 0}).value(), node_set::all(9));
+    tally quorum(level_rule::numbered_from_zero(replicas, {level::quorum, 0}).value(),
+                 node_set::below(9));
     for (unsigned node = 0; node < 3; ++node) CHECK(quorum.failed(node) == verdict::possible);
 }
 
 TEST_CASE("levels and places that there are not") {
     const auto error = [](const std::vector<unsigned>& replicas, level_at at) {
-        return level_rule::of(replicas, at).error();
+        return level_rule::numbered_from_zero(replicas, at).error();
     };
     CHECK(error({}, {}) == level_errc::bad_topology);
     CHECK(error({1, 1, 1, 1, 1, 1, 1, 1, 1}, {}) == level_errc::bad_topology);
@@ -203,7 +206,8 @@ TEST_CASE("levels and places that there are not") {
     CHECK(error({2}, {level::three, 0}) == level_errc::too_few_replicas);
     CHECK(error({0}, {level::all, 0}) == level_errc::too_few_replicas);
     CHECK(error({0, 0}, {level::any, 0}) == level_errc::too_few_replicas);
-    CHECK(level_rule::of(std::vector<unsigned>{60, 4}, {level::all, 1})->needed() == 64);
+    CHECK(level_rule::numbered_from_zero(std::vector<unsigned>{60, 4}, {level::all, 1})->needed() ==
+          64);
     CHECK(judge(std::span<const unsigned>{}, level::one, level::one).error() ==
           level_errc::bad_topology);
     CHECK(find_miss(single, {level::one, 0}, {level::one, 7}).error() ==
@@ -218,4 +222,17 @@ TEST_CASE("levels, verdicts and errors have words") {
     for (unsigned i = 0; i < 3; ++i) {
         CHECK(describe(static_cast<level_verdict>(i)) != std::string("unknown verdict"));
     }
+}
+
+TEST_CASE("the rule of a level counts the caller's nodes") {
+    constexpr auto east = node_set::of({1, 3, 5}), west = node_set::of({2, 4, 63});
+    const auto rule = level_rule::of({east, west}, {level::local_quorum, 1}).value();
+    CHECK(rule.nodes(0) == east);
+    CHECK(rule.known_nodes() == (east | west));
+    tally votes(rule, east | west);
+    for (const unsigned node : east) CHECK(votes.answered(node) == verdict::possible);
+    CHECK(votes.answered(2) == verdict::possible);
+    CHECK(votes.answered(63) == verdict::reached);
+    CHECK(level_rule::of({east, node_set::of({5, 6})}, {}).error() == level_errc::bad_topology);
+    CHECK(level_rule::of(std::vector<node_set>(9), {}).error() == level_errc::bad_topology);
 }

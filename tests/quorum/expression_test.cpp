@@ -111,7 +111,7 @@ TEST_CASE("an expression meets its dual, and the dual is all that meets it") {
         const expression some = test::random_expression(random, count, kind);
         const expression dual = some.dual();
         CHECK(dual.dual() == some);
-        const node_set all = node_set::all(count);
+        const node_set all = node_set::below(count);
         for (std::uint64_t word = 0; word < std::uint64_t{1} << count; ++word)
             CHECK(dual.is_quorum(node_set(word)) == !some.is_quorum(all - node_set(word)));
     }

@@ -18,8 +18,8 @@ using coterie::quorum::node_set;
 
 static_assert(std::forward_iterator<node_set::iterator>);
 static_assert(sizeof(node_set) == 8);
-static_assert(node_set::all(0).empty() && node_set::all(64).size() == 64);
-static_assert(node_set::all(5) == node_set(0b11111));
+static_assert(node_set::below(0).empty() && node_set::below(64).size() == 64);
+static_assert(node_set::below(5) == node_set(0b11111));
 
 namespace {
 

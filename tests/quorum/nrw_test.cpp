@@ -105,18 +105,20 @@ TEST_CASE("quorums meet if and only if all sets of their sizes do, for N up to 7
 TEST_CASE("each failure up to the tolerated number leaves a quorum, and one more does not") {
     for_each_configuration(7, [](const nrw& c) {
         const auto survives = [&](const count_of& rule, unsigned failures) {
-            return rule.is_quorum(node_set::all(c.n) - node_set::all(failures));
+            return rule.is_quorum(node_set::below(c.n) - node_set::below(failures));
         };
         const unsigned reads = c.read_failures_tolerated(), writes = c.write_failures_tolerated();
-        REQUIRE((survives(c.read_rule(), reads) && survives(c.write_rule(), writes)));
-        REQUIRE_FALSE((survives(c.read_rule(), reads + 1) || survives(c.write_rule(), writes + 1)));
+        REQUIRE((survives(c.read_rule(node_set::below(c.n)), reads) &&
+                 survives(c.write_rule(node_set::below(c.n)), writes)));
+        REQUIRE_FALSE((survives(c.read_rule(node_set::below(c.n)), reads + 1) ||
+                       survives(c.write_rule(node_set::below(c.n)), writes + 1)));
         REQUIRE(c.failures_tolerated() == std::min(reads, writes));
     });
 }
 
 TEST_CASE("the probability of a miss is the share of reads that miss, for N up to 7") {
     for_each_configuration(7, [](const nrw& c) {
-        const node_set written = node_set::all(c.w);
+        const node_set written = node_set::below(c.w);
         const auto reads = sets_of(c.n, c.r);
         double missed = 0;
         for (const node_set read : reads) missed += (read & written).empty() ? 1 : 0;
@@ -148,8 +150,8 @@ TEST_CASE("every fault has a counterexample that is one, and repairs that are th
         const finding* reads = found.find(finding_kind::reads_miss_writes);
         REQUIRE((reads == nullptr) == c.reads_meet_writes());
         if (reads != nullptr) {
-            REQUIRE(c.read_rule().is_quorum(reads->first));
-            REQUIRE(c.write_rule().is_quorum(reads->second));
+            REQUIRE(c.read_rule(node_set::below(c.n)).is_quorum(reads->first));
+            REQUIRE(c.write_rule(node_set::below(c.n)).is_quorum(reads->second));
             REQUIRE((reads->first & reads->second).empty());
             REQUIRE(reads->repair.reads_meet_writes());
             REQUIRE(reads->other_repair.reads_meet_writes());
@@ -160,8 +162,8 @@ TEST_CASE("every fault has a counterexample that is one, and repairs that are th
         const finding* writes = found.find(finding_kind::writes_miss_writes);
         REQUIRE((writes == nullptr) == c.writes_meet_writes());
         if (writes != nullptr) {
-            REQUIRE(c.write_rule().is_quorum(writes->first));
-            REQUIRE(c.write_rule().is_quorum(writes->second));
+            REQUIRE(c.write_rule(node_set::below(c.n)).is_quorum(writes->first));
+            REQUIRE(c.write_rule(node_set::below(c.n)).is_quorum(writes->second));
             REQUIRE((writes->first & writes->second).empty());
             REQUIRE(writes->repair.writes_meet_writes());
             REQUIRE_FALSE(nrw{c.n, c.r, writes->repair.w - 1}.writes_meet_writes());
@@ -216,7 +218,7 @@ TEST_CASE("a sloppy quorum misses as long as PR + PW <= N, for N up to 7") {
                 const finding* f = found.find(finding_kind::sloppy_quorum);
                 REQUIRE((f == nullptr) == (pr + pw > c.n));
                 if (f == nullptr) continue;
-                const node_set home = node_set::all(c.n);
+                const node_set home = node_set::below(c.n);
                 REQUIRE((f->first.size() == c.r && f->second.size() == c.w));
                 REQUIRE(((f->first & home).size() >= pr && (f->second & home).size() >= pw));
                 REQUIRE((f->first & f->second).empty());
@@ -248,8 +250,8 @@ TEST_CASE("wrong claim: R = N is linearizable where a fallback may answer") {
     const findings found = c.diagnose(use);
     const finding* f = found.find(finding_kind::not_atomic);
     REQUIRE(f != nullptr);
-    CHECK(f->first == node_set::all(3));
-    CHECK(f->second == node_set::all(4) - node_set::all(1));
+    CHECK(f->first == node_set::below(3));
+    CHECK(f->second == node_set::below(4) - node_set::below(1));
 }
 
 TEST_CASE("a read can be undone by a later one if and only if one set has node 0 and another not") {
@@ -261,7 +263,8 @@ TEST_CASE("a read can be undone by a later one if and only if one set has node 0
         const auto found = c.diagnose();
         const finding* f = found.find(finding_kind::not_atomic);
         REQUIRE((f->first.contains(0) && !f->second.contains(0)));
-        REQUIRE((c.read_rule().is_quorum(f->first) && c.read_rule().is_quorum(f->second)));
+        REQUIRE((c.read_rule(node_set::below(c.n)).is_quorum(f->first) &&
+                 c.read_rule(node_set::below(c.n)).is_quorum(f->second)));
     });
 }
 
@@ -374,8 +377,8 @@ TEST_CASE("invalid sizes give no result, and name the field") {
         check([&] { return c.read_availability(up); });
         check([&] { return c.write_availability(up); });
         check([&] { return c.availability(up); });
-        check([&] { return c.read_rule(); });
-        check([&] { return c.write_rule(); });
+        check([&] { return c.read_rule(node_set::below(c.n)); });
+        check([&] { return c.write_rule(node_set::below(c.n)); });
         CHECK(c.diagnose().has_fault());
     };
     check_all({3, 1, 4}, "w: expected 1 to n");
@@ -395,4 +398,28 @@ TEST_CASE("an availability needs probabilities") {
         check([&] { return availability(parse("a + b + c").value(), up).value(); });
     }
     CHECK(nrw().availability(1 + 1e-15) == Approx(1));
+}
+
+TEST_CASE("the rules of sizes count the caller's nodes") {
+    constexpr nrw sizes{.n = 3, .r = 1, .w = 2};
+    constexpr auto replicas = node_set::of({1, 2, 3});
+    STATIC_REQUIRE(sizes.read_rule(replicas) == count_of{1, replicas});
+    for (const unsigned down : replicas) {
+        tally votes(sizes.write_rule(replicas), replicas);
+        votes.failed(down);
+        for (const unsigned node : replicas) votes.answered(node);
+        CHECK(votes.state() == verdict::reached);
+    }
+}
+
+TEST_CASE("the rules of sizes refuse more or fewer than N nodes") {
+    constexpr nrw sizes{.n = 3, .r = 2, .w = 2};
+    for (const node_set replicas : {node_set(), node_set::of({1, 2}), node_set::of({1, 2, 3, 4})}) {
+        CHECK(coterie::test::broken_precondition([&] {
+                  return sizes.read_rule(replicas);
+              }).ends_with("expected n nodes\""));
+        CHECK(coterie::test::broken_precondition([&] {
+                  return sizes.write_rule(replicas);
+              }).ends_with("expected n nodes\""));
+    }
 }

@@ -20,6 +20,7 @@
 #include <coterie/quorum/nrw.hpp>
 #include <coterie/quorum/tally.hpp>
 
+#include "core/child.hpp"
 #include "support/catch.hpp"
 #include "support/seed.hpp"
 
@@ -138,9 +139,9 @@ TEST_CASE(
     CHECK(report.cuts().size() == 7);
     std::vector<std::uint64_t> seen;
     for (const cut& c : report.cuts()) {
-        CHECK((c.first.zones | c.second.zones) == node_set::all(4));
+        CHECK((c.first.zones | c.second.zones) == node_set::below(4));
         CHECK((c.first.zones & c.second.zones).empty());
-        CHECK((c.first.nodes | c.second.nodes) == node_set::all(6));
+        CHECK((c.first.nodes | c.second.nodes) == node_set::below(6));
         CHECK((c.first.nodes & c.second.nodes).empty());
         CHECK_FALSE((c.first.zones.empty() || c.second.zones.empty()));
         seen.push_back(std::min(c.first.zones.word(), c.second.zones.word()));
@@ -203,9 +204,9 @@ TEST_CASE("a read waits for the r-th nearest replica, on any network") {
 
 TEST_CASE("any rules, and those that nothing satisfies") {
     const network net = net_of(two_zones);
-    const std::array<std::uint32_t, 5> weights{1, 1, 1, 3, 3};
+    const std::vector<node_weight> weights{{0, 1}, {1, 1}, {2, 1}, {3, 3}, {4, 3}};
     const pacelc report =
-        pacelc::of(weight_of{5, weights}, count_of{6, node_set::all(5)}, true, net);
+        pacelc::of(weight_of{5, weights}, count_of{6, node_set::below(5)}, true, net);
     CHECK(report.cuts()[0].second.reads);
     CHECK_FALSE(report.cuts()[0].first.reads);
     CHECK(report.latencies()[1] == zone_latency{delay(.5), endless, delay(.5)});
@@ -254,4 +255,17 @@ TEST_CASE("networks and configurations that there are not") {
           std::string("not 1 to 8 zones with 1 to 64 replicas and finite delays"));
     CHECK(describe(pacelc_errc::bad_configuration) ==
           std::string("the configuration does not fit the replicas"));
+}
+
+TEST_CASE("a rule over nodes that the network lacks is refused") {
+    const network net = network::uniform({2, 1}, delay(1), delay(40)).value();
+    CHECK(net.nodes(1) == node_set::of({2}));
+    const count_of ours = majority_of(net.nodes()), from_one = majority_of(node_set::of({1, 2, 3}));
+    const auto refusal = [&](const count_of& read, const count_of& write) {
+        return coterie::test::broken_precondition(
+            [&] { return pacelc::of(read, write, true, net); });
+    };
+    CHECK(refusal(from_one, ours).ends_with("expected only nodes of the network\""));
+    CHECK(refusal(ours, from_one).ends_with("expected only nodes of the network\""));
+    CHECK(pacelc::of(majority_of(net.nodes(0)), ours, true, net).cuts()[0].first.reads);
 }

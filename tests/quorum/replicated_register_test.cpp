@@ -100,7 +100,7 @@ TEST_CASE("two sides that miss each other are refused, and are caught where they
 }
 
 TEST_CASE("weights: more than half of them, and half of them") {
-    static constexpr std::array<std::uint32_t, 3> weights = {2, 1, 1};
+    constexpr std::array<quorum::node_weight, 3> weights{{{0, 2}, {1, 1}, {2, 1}}};
     const quorum::weight_of most{3, weights};
     const quorum::weight_of half{2, weights};
     check_holds(reg::scenario{{.replicas = 3, .rules_of = {{most, most}}, .write_back = true}},
@@ -123,8 +123,9 @@ TEST_CASE("levels of two data centres keep what they are judged to") {
         CAPTURE(describe(read), describe(write));
         reg::design program{.replicas = 6};
         for (unsigned dc = 0; dc < 2; ++dc)
-            program.rules_of.push_back({quorum::level_rule::of(replicas, {read, dc}).value(),
-                                        quorum::level_rule::of(replicas, {write, dc}).value()});
+            program.rules_of.push_back(
+                {quorum::level_rule::numbered_from_zero(replicas, {read, dc}).value(),
+                 quorum::level_rule::numbered_from_zero(replicas, {write, dc}).value()});
         const reg::scenario regular{program, read_guarantee::regular};
         if (quorum::judge(replicas, read, write) == quorum::level_verdict::everywhere)
             check_holds(regular, 50);

@@ -2,15 +2,16 @@
 #include <coterie/quorum/tally.hpp>
 
 #include <algorithm>
-#include <array>
 #include <cstdint>
 #include <random>
 #include <vector>
 
+#include <coterie/quorum/consistency_level.hpp>
 #include <coterie/quorum/expression.hpp>
 #include <coterie/quorum/node_set.hpp>
 #include <coterie/quorum/parse.hpp>
 
+#include "core/child.hpp"
 #include "support/catch.hpp"
 #include "support/seed.hpp"
 
@@ -18,7 +19,7 @@ using namespace coterie::quorum;
 
 namespace {
 
-constexpr node_set five = node_set::all(5);
+constexpr node_set five = node_set::below(5);
 
 constexpr verdict after_three_of_five() {
     tally votes(majority_of(five), five);
@@ -82,10 +83,12 @@ TEST_CASE("the verdict is the earliest that can be known, whatever the rule") {
     std::mt19937_64 random(coterie::test::seed());
     for (int round = 0; round < 2000; ++round) {
         const node_set asked(random() % 256);
-        const node_set others(random() % 256);
-        std::array<std::uint32_t, 7> weights{};
-        for (auto& w : weights) w = static_cast<std::uint32_t>(random() % 5);
-        const count_of count{static_cast<unsigned>(random() % 8), others};
+        const node_set known = asked | node_set(random() % 256);
+        std::vector<node_weight> weights;
+        weights.reserve(known.size());
+        for (const unsigned node : known)
+            weights.push_back({node, static_cast<std::uint32_t>(random() % 5)});
+        const count_of count{static_cast<unsigned>(random() % 8), known};
         const weight_of weight{random() % 16, weights};
         check_rule(count, asked, random);
         check_rule(weight, asked, random);
@@ -101,7 +104,7 @@ TEST_CASE("an expression is a rule, and need not be copied for it") {
     STATIC_REQUIRE(sizeof(tally<rule_ref<expression>>) == 4 * sizeof(std::uint64_t));
     std::mt19937_64 random(coterie::test::seed());
     for (int round = 0; round < 500; ++round) {
-        const node_set asked(random() % 256);
+        const node_set asked(random() % 64);
         check_rule(rule_ref(grid), asked, random);
         check_rule(both_of{rule_ref(grid), votes}, asked, random);
     }
@@ -116,7 +119,7 @@ TEST_CASE("a majority is known to be out of reach with the failure that makes it
 }
 
 TEST_CASE("the word of strangers and repeated words count nothing") {
-    tally votes(count_of{2, node_set::all(64)}, node_set(0b111));
+    tally votes(count_of{2, node_set::below(64)}, node_set(0b111));
     CHECK(votes.answered(5) == verdict::possible);
     CHECK(votes.answered(64) == verdict::possible);
     CHECK(votes.answered(1U << 31) == verdict::possible);
@@ -137,21 +140,28 @@ TEST_CASE("a joint quorum needs both majorities") {
     CHECK(votes.answered(3) == verdict::reached);
 }
 
-TEST_CASE("weights beyond the span are none, and large ones do not wrap") {
-    const std::array<std::uint32_t, 3> weights{0xFFFF'FFFF, 0xFFFF'FFFF, 1};
-    const weight_of rule{0x1'FFFF'FFFF, weights};
-    CHECK(rule.is_quorum(node_set(0b111)));
-    CHECK_FALSE(rule.is_quorum(node_set(0b11)));
-    CHECK_FALSE(weight_of{1, weights}.is_quorum(node_set(0b1000)));
+TEST_CASE("weights belong to the nodes that they name, and large ones do not wrap") {
+    constexpr weight_of rule(0x1'FFFF'FFFF, {{63, 0xFFFF'FFFF}, {1, 0xFFFF'FFFF}, {.node = 7}});
+    CHECK(rule.known_nodes() == node_set::of({1, 7, 63}));
+    CHECK(rule.is_quorum(node_set::of({1, 7, 63})));
+    CHECK_FALSE(rule.is_quorum(node_set::below(64) - node_set::of({7})));
+}
+
+TEST_CASE("a node with two weights, or with a number from 64, is refused") {
+    using coterie::test::broken_precondition;
+    CHECK(broken_precondition([] {
+              return weight_of(1, {{1, 1}, {1, 2}});
+          }).ends_with("expected each node once\""));
+    CHECK(broken_precondition([] { return weight_of(1, {{64, 1}}); }) == "node < max_nodes");
 }
 
 TEST_CASE("majorities meet, and no smaller count does") {
     for (unsigned n = 1; n <= 7; ++n) {
-        const count_of majority = majority_of(node_set::all(n));
+        const count_of majority = majority_of(node_set::below(n));
         CHECK(2 * majority.needed > n);
         CHECK(2 * (majority.needed - 1) <= n);
     }
-    CHECK_FALSE(majority_of(node_set()).is_quorum(node_set::all(64)));
+    CHECK_FALSE(majority_of(node_set()).is_quorum(node_set::below(64)));
 }
 
 TEST_CASE("verdicts have words") {
@@ -172,10 +182,35 @@ TEST_CASE("a tally over nodes that count from one survives any one failure") {
     }
 }
 
+TEST_CASE("a tally refuses to ask a node that its rule does not know") {
+    const auto is_refused = [](const auto& rule, node_set asked) {
+        return coterie::test::broken_precondition([&] { return tally(rule, asked); })
+            .ends_with("expected only nodes of the rule\"");
+    };
+    const auto check = [&](const auto& from_zero) {
+        CHECK(is_refused(from_zero, node_set::of({1, 2, 3})));
+        CHECK(is_refused(rule_ref(from_zero), node_set::of({1, 2, 3})));
+        CHECK(tally(from_zero, node_set::of({1, 2})).state() == verdict::possible);
+    };
+    check(majority_of(node_set::below(3)));
+    check(weight_of(2, {{.node = 0}, {.node = 1}, {.node = 2}}));
+    check(both_of{count_of{1, node_set::of({0, 1})}, count_of{1, node_set::of({2})}});
+    check(level_rule::numbered_from_zero({3}, {}).value());
+    check(parse("majority(n1, n2, n3)").value());
+}
+
+TEST_CASE("an expression over the caller's list counts the positions in that list") {
+    const expression rule = parse("c + a * b").value().over({"a", "b", "c", "learner"});
+    tally votes(rule, node_set::below(4));
+    CHECK(votes.answered(3) == verdict::possible);
+    CHECK(votes.answered(0) == verdict::possible);
+    CHECK(votes.answered(2) == verdict::reached);
+}
+
 // This pins a documented limit: a tally cannot tell a misnumbered node from one that was not asked.
-TEST_CASE("a tally of node_set::all(3) ignores node 3") {
+TEST_CASE("a tally of node_set::below(3) ignores node 3") {
     namespace quorum = coterie::quorum;
-    constexpr auto asked = quorum::node_set::all(3);
+    constexpr auto asked = quorum::node_set::below(3);
     quorum::tally votes(quorum::majority_of(asked), asked);
     votes.failed(1);
     votes.answered(2);

@@ -23,6 +23,7 @@
 #include <coterie/core/error.hpp>
 #include <coterie/quorum/at_least.hpp>
 #include <coterie/quorum/cheapest.hpp>
+#include <coterie/quorum/detail/braced_span.hpp>
 #include <coterie/quorum/detail/elementary.hpp>
 #include <coterie/quorum/expression.hpp>
 #include <coterie/quorum/node_set.hpp>
@@ -47,20 +48,20 @@ minimal_quorums(const expression& e, std::size_t effort = default_effort);
 /// too_complex, only if nodes stand in the expression twice: each doubles the work. Complexity: O(e * threshold) in
 /// the elements if no node stands in it twice.
 [[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<double, expression_errc> availability(
-    const expression& e, std::span<const double> up, std::size_t effort = default_effort);
+    const expression& e, detail::braced_span<double> up, std::size_t effort = default_effort);
 
 /// Returns the expression over zones: each node is replaced by its zone.
 ///
 /// `zones[i]` is the name of the zone of node i. Requires: a zone for each node.
 [[nodiscard]] COTERIE_DETAIL_CONSTEXPR expression by_zone(const expression& e,
-                                                          std::span<const std::string> zones);
+                                                          detail::braced_span<std::string> zones);
 
 /// Returns an expression where a node works only if its zone works.
 ///
 /// Zones become nodes, under their names. Requires: a zone for each node, with another name than any node. Errors:
 /// too_large, too_deep.
 [[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> behind_zones(
-    const expression& e, std::span<const std::string> zones);
+    const expression& e, detail::braced_span<std::string> zones);
 
 // --- details ---------------------------------------------------------------------------------------
 
@@ -74,7 +75,7 @@ public:
         : nodes_(nodes), accepts_(accepts), effort_(effort) {}
 
     [[nodiscard]] constexpr expected<std::vector<node_set>, expression_errc> list() {
-        if (accepts_(node_set::all(nodes_)) && !extend(node_set(), 0))
+        if (accepts_(node_set::below(nodes_)) && !extend(node_set(), 0))
             return unexpected(expression_errc::too_complex);
         return std::move(found_);
     }
@@ -91,7 +92,7 @@ private:
         node_set with = in;
         with.insert(next);
         if (!extend(with, next + 1)) return false;
-        const node_set rest = in | (node_set::all(nodes_) - node_set::all(next + 1));
+        const node_set rest = in | (node_set::below(nodes_) - node_set::below(next + 1));
         return !accepts_(rest) || extend(in, next + 1);
     }
 
@@ -212,14 +213,13 @@ COTERIE_DETAIL_CONSTEXPR expected<unsigned, expression_errc> resilience(const ex
     return static_cast<unsigned>(fatal->nodes.size()) - 1;
 }
 
-COTERIE_DETAIL_CONSTEXPR expected<double, expression_errc> availability(const expression& e,
-                                                                        std::span<const double> up,
-                                                                        std::size_t effort) {
+COTERIE_DETAIL_CONSTEXPR expected<double, expression_errc> availability(
+    const expression& e, detail::braced_span<double> up, std::size_t effort) {
     return detail::availability_fold(e, up).find(effort);
 }
 
 COTERIE_DETAIL_CONSTEXPR expression by_zone(const expression& e,
-                                            std::span<const std::string> zones) {
+                                            detail::braced_span<std::string> zones) {
     COTERIE_ASSERT(zones.size() == e.node_count());
     auto made = detail::substitute(e, [zones](unsigned node) { return expression(zones[node]); });
     COTERIE_ASSERT(made.has_value());
@@ -227,7 +227,7 @@ COTERIE_DETAIL_CONSTEXPR expression by_zone(const expression& e,
 }
 
 COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> behind_zones(
-    const expression& e, std::span<const std::string> zones) {
+    const expression& e, detail::braced_span<std::string> zones) {
     COTERIE_ASSERT(zones.size() == e.node_count());
     return detail::substitute(
         e, [&](unsigned node) { return expression(zones[node]) * expression(e.names()[node]); });

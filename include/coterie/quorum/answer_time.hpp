@@ -13,6 +13,7 @@
 #include <bit>
 #include <cstddef>
 #include <cstdint>
+#include <initializer_list>
 #include <limits>
 #include <span>
 
@@ -31,6 +32,12 @@ template <delay_cdf D, std::size_t Extent>
                             [&](unsigned i) { return nodes[i].cdf(t); });
 }
 
+/// \copydoc answered_by
+template <delay_cdf D>
+[[nodiscard]] constexpr double answered_by(unsigned r, std::initializer_list<D> nodes, delay t) {
+    return answered_by(r, std::span(nodes), t);
+}
+
 /// Returns the same for n nodes with one distribution.
 template <delay_cdf D>
 [[nodiscard]] constexpr double answered_by(unsigned r, unsigned n, const D& each, delay t) {
@@ -44,6 +51,13 @@ template <delay_cdf D>
 template <delay_cdf D, std::size_t Extent>
 [[nodiscard]] constexpr delay answer_time(unsigned r, std::span<const D, Extent> nodes,
                                           double quantile);
+
+/// \copydoc answer_time
+template <delay_cdf D>
+[[nodiscard]] constexpr delay answer_time(unsigned r, std::initializer_list<D> nodes,
+                                          double quantile) {
+    return answer_time(r, std::span(nodes), quantile);
+}
 
 /// \copydoc answer_time
 template <delay_cdf D>

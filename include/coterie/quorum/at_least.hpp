@@ -10,10 +10,10 @@
 // reliability", IEEE Trans. Reliability R-33(4), 1984.
 
 #include <cstddef>
-#include <span>
 #include <vector>
 
 #include <coterie/core/assert.hpp>
+#include <coterie/quorum/detail/braced_span.hpp>
 #include <coterie/quorum/detail/elementary.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
@@ -21,7 +21,8 @@ namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
 /// Returns the probability that at least k of the events happen.
 ///
 /// `events` has the probability of each, from 0 to 1. Complexity: k times their number; allocates k numbers.
-[[nodiscard]] constexpr double probability_of_at_least(unsigned k, std::span<const double> events);
+[[nodiscard]] constexpr double probability_of_at_least(unsigned k,
+                                                       detail::braced_span<double> events);
 
 /// Returns the same for n events with one probability.
 [[nodiscard]] constexpr double probability_of_at_least(unsigned k, unsigned n, double each);
@@ -54,7 +55,7 @@ constexpr double at_least(unsigned k, unsigned n, const Probability& probability
 
 }  // namespace detail
 
-constexpr double probability_of_at_least(unsigned k, std::span<const double> events) {
+constexpr double probability_of_at_least(unsigned k, detail::braced_span<double> events) {
     return detail::at_least(k, static_cast<unsigned>(events.size()),
                             [&](unsigned i) { return events[i]; });
 }

@@ -23,6 +23,7 @@
 #include <coterie/core/assert.hpp>
 #include <coterie/core/detail/platform.hpp>
 #include <coterie/core/error.hpp>
+#include <coterie/quorum/detail/braced_span.hpp>
 #include <coterie/quorum/expression.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
@@ -45,7 +46,7 @@ inline constexpr std::size_t default_effort = 1 << 20;
 /// a price for each node, none negative. Error: too_complex, only if a node stands in the expression twice.
 /// Complexity: for one fold O(e log e) in the elements, for weighted gates O(members * threshold).
 [[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<priced_quorum, expression_errc> cheapest_quorum(
-    const expression& e, std::span<const double> prices, std::size_t effort = default_effort);
+    const expression& e, detail::braced_span<double> prices, std::size_t effort = default_effort);
 
 // --- details ---------------------------------------------------------------------------------------
 
@@ -226,7 +227,7 @@ private:
 }  // namespace detail
 
 COTERIE_DETAIL_CONSTEXPR expected<priced_quorum, expression_errc> cheapest_quorum(
-    const expression& e, std::span<const double> prices, std::size_t effort) {
+    const expression& e, detail::braced_span<double> prices, std::size_t effort) {
     return detail::cheapest_finder(e).find(prices, effort);
 }
 

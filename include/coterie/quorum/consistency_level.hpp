@@ -4,13 +4,12 @@
 // Consistency levels over data centres, as Cassandra and similar databases name them. This header says which sets of
 // replicas satisfy a level, and whether a read at one level can miss a write at another.
 //
-//   constexpr std::array<unsigned, 2> replicas{3, 3};            // replication factors
-//   const auto miss = quorum::find_miss(replicas, {.level = quorum::consistency_level::local_quorum},
+//   const auto miss = quorum::find_miss({3, 3},                  // replication factors
+//                                       {.level = quorum::consistency_level::local_quorum},
 //                                       {.level = quorum::consistency_level::quorum});
 //   if (miss && *miss) ...                                        // (*miss)->read and (*miss)->write never meet
 //
-// Replicas have numbers: those of the first data centre begin with 0, and those of the next one follow. Only the
-// replicas that a level waits for are judged. In fact a write goes to all replicas, and late answers only help.
+// Only the replicas that a level waits for are judged. In fact a write goes to all replicas, and late answers only help.
 //
 // A conditional write ("IF ...") has two levels. Serial reads see what was agreed to at its serial level. All other
 // reads are judged by its other level.
@@ -27,6 +26,7 @@
 #include <coterie/core/detail/printer.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/text.hpp>  // IWYU pragma: export
+#include <coterie/quorum/detail/braced_span.hpp>
 #include <coterie/quorum/node_set.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
@@ -70,8 +70,8 @@ enum class consistency_level : std::uint8_t {
 
 /// Why a level, or a pair of levels, cannot be checked.
 enum class level_errc : std::uint8_t {
-    /// There is no data centre, or there are more than 8, or more than 64 replicas. To do: correct the
-    /// topology.
+    /// There is no data centre, or there are more than 8, or more than 64 replicas, or a replica is in two of them. To do:
+    /// correct the topology.
     bad_topology,
     /// The coordinator's data centre is not in the list. To do: correct its number.
     unknown_datacenter,
@@ -112,11 +112,16 @@ public:
     /// The largest number of data centres.
     static constexpr std::size_t max_datacenters = 8;
 
-    /// Returns the rule of a level. Data centre i has replicas[i].
+    /// Returns the rule of a level. `replicas` has the nodes of each data centre.
     ///
     /// Errors: bad_topology, unknown_datacenter, too_few_replicas.
     [[nodiscard]] static constexpr expected<level_rule, level_errc> of(
-        std::span<const unsigned> replicas, level_at at);
+        detail::braced_span<node_set> replicas, level_at at);
+
+    /// Returns the same for a number of replicas in each data centre. Those of the first one are numbered from 0, and
+    /// those of the next one follow.
+    [[nodiscard]] static constexpr expected<level_rule, level_errc> numbered_from_zero(
+        detail::braced_span<unsigned> replicas, level_at at);
 
     /// Returns whether these answers satisfy the level.
     [[nodiscard]] constexpr bool is_quorum(node_set answers) const noexcept {
@@ -132,6 +137,8 @@ public:
         COTERIE_ASSERT(datacenter < size_);
         return sites_[datacenter].nodes;
     }
+    /// Returns the nodes that a tally may ask: all replicas.
+    [[nodiscard]] constexpr node_set known_nodes() const noexcept { return nodes(); }
     /// Returns how many answers are needed from one data centre. Requires: datacenter < datacenters().
     [[nodiscard]] constexpr unsigned needed(std::size_t datacenter) const {
         COTERIE_ASSERT(datacenter < size_);
@@ -154,7 +161,7 @@ private:
 
     constexpr level_rule() = default;
 
-    constexpr bool place(std::span<const unsigned> replicas);
+    constexpr bool place(std::span<const node_set> replicas);
     constexpr void demand(level_at at);
 
     std::array<site, max_datacenters> sites_{};
@@ -172,9 +179,9 @@ struct level_miss {
 
 /// Returns a read and a write that miss each other, or nothing if all meet.
 ///
-/// The answer is exact. Errors: all of level_errc.
+/// The answer is exact. It numbers the replicas as `level_rule::numbered_from_zero` does. Errors: all of level_errc.
 [[nodiscard]] constexpr expected<std::optional<level_miss>, level_errc> find_miss(
-    std::span<const unsigned> replicas, level_at read, level_at write);
+    detail::braced_span<unsigned> replicas, level_at read, level_at write);
 
 /// Says for which clients a read sees every write.
 enum class level_verdict : std::uint8_t {
@@ -196,7 +203,7 @@ enum class level_verdict : std::uint8_t {
 ///
 /// Errors: those of find_miss, for any data centre.
 [[nodiscard]] constexpr expected<level_verdict, level_errc> judge(
-    std::span<const unsigned> replicas, consistency_level read, consistency_level write);
+    detail::braced_span<unsigned> replicas, consistency_level read, consistency_level write);
 
 // --- details ---------------------------------------------------------------------------------------
 
@@ -216,13 +223,13 @@ constexpr node_set first_of(node_set s, unsigned count) {
 
 }  // namespace detail
 
-constexpr bool level_rule::place(std::span<const unsigned> replicas) {
+constexpr bool level_rule::place(std::span<const node_set> replicas) {
     if (replicas.empty() || replicas.size() > max_datacenters) return false;
-    unsigned placed = 0;
-    for (const unsigned count : replicas) {
-        if (count > node_set::max_nodes - placed) return false;
-        sites_[size_++].nodes = node_set::all(placed + count) - node_set::all(placed);
-        placed += count;
+    node_set placed;
+    for (const node_set here : replicas) {
+        if (!(here & placed).empty()) return false;
+        sites_[size_++].nodes = here;
+        placed = placed | here;
     }
     return true;
 }
@@ -253,7 +260,20 @@ constexpr void level_rule::demand(level_at at) {
     needed_ = std::max(needed_, by_site);
 }
 
-constexpr expected<level_rule, level_errc> level_rule::of(std::span<const unsigned> replicas,
+constexpr expected<level_rule, level_errc> level_rule::numbered_from_zero(
+    detail::braced_span<unsigned> replicas, level_at at) {
+    if (replicas.size() > max_datacenters) return unexpected(level_errc::bad_topology);
+    std::array<node_set, max_datacenters> numbered{};
+    unsigned placed = 0;
+    for (std::size_t i = 0; i < replicas.size(); ++i) {
+        if (replicas[i] > node_set::max_nodes - placed) return unexpected(level_errc::bad_topology);
+        numbered[i] = node_set::below(placed + replicas[i]) - node_set::below(placed);
+        placed += replicas[i];
+    }
+    return of(std::span(numbered).first(replicas.size()), at);
+}
+
+constexpr expected<level_rule, level_errc> level_rule::of(detail::braced_span<node_set> replicas,
                                                           level_at at) {
     level_rule rule;
     if (!rule.place(replicas)) return unexpected(level_errc::bad_topology);
@@ -271,12 +291,12 @@ constexpr node_set level_rule::nodes() const noexcept {
 }
 
 constexpr expected<std::optional<level_miss>, level_errc> find_miss(
-    std::span<const unsigned> replicas, level_at read, level_at write) {
+    detail::braced_span<unsigned> replicas, level_at read, level_at write) {
     if (read.level == consistency_level::any) return unexpected(level_errc::write_only);
     if (is_serial(write.level) && !is_serial(read.level)) return unexpected(level_errc::not_serial);
-    const auto reads = level_rule::of(replicas, read);
+    const auto reads = level_rule::numbered_from_zero(replicas, read);
     if (!reads.has_value()) return unexpected(reads.error());
-    const auto writes = level_rule::of(replicas, write);
+    const auto writes = level_rule::numbered_from_zero(replicas, write);
     if (!writes.has_value()) return unexpected(writes.error());
 
     // Each takes what it needs in each data centre, and what it needs beyond that wherever something is left.
@@ -294,7 +314,7 @@ constexpr expected<std::optional<level_miss>, level_errc> find_miss(
     return miss;
 }
 
-constexpr expected<level_verdict, level_errc> judge(std::span<const unsigned> replicas,
+constexpr expected<level_verdict, level_errc> judge(detail::braced_span<unsigned> replicas,
                                                     consistency_level read,
                                                     consistency_level write) {
     auto found = level_verdict::everywhere;

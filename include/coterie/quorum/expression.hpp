@@ -28,6 +28,7 @@
 #include <coterie/core/detail/printer.hpp>
 #include <coterie/core/error.hpp>
 #include <coterie/core/text.hpp>  // IWYU pragma: export
+#include <coterie/quorum/detail/braced_span.hpp>
 #include <coterie/quorum/node_set.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
@@ -106,7 +107,7 @@ public:
     /// Errors: no_members, threshold_out_of_range, weight_out_of_range, too_large, too_deep. Complexity: linear in
     /// the elements, plus a sort of the names.
     [[nodiscard]] static COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> gate(
-        std::span<const expression> members, std::span<const std::uint32_t> weights,
+        detail::braced_span<expression> members, detail::braced_span<std::uint32_t> weights,
         std::uint32_t threshold);
 
     /// Returns the name of each node, by its number.
@@ -132,6 +133,10 @@ public:
     }
     /// Returns the same for any number of nodes: node i is bit i % 64 of word i / 64.
     [[nodiscard]] constexpr bool is_quorum(std::span<const std::uint64_t> words) const;
+    /// Returns the nodes that a tally may ask: the positions in `names()`. `over` gives them your own order.
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR node_set known_nodes() const {
+        return node_set::below(std::min(node_count(), node_set::max_nodes));
+    }
 
     /// Returns the expression of the smallest quorums that meet every quorum of this one. The dual of the dual is the
     /// same expression again.
@@ -252,7 +257,7 @@ constexpr void for_each_member(std::span<const element> elements, std::size_t ga
 }
 
 COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> expression::gate(
-    std::span<const expression> members, std::span<const std::uint32_t> weights,
+    detail::braced_span<expression> members, detail::braced_span<std::uint32_t> weights,
     std::uint32_t threshold) {
     COTERIE_ASSERT(members.size() == weights.size());
     if (members.empty()) return unexpected(expression_errc::no_members);

@@ -4,7 +4,7 @@
 // A set of up to 64 nodes, by number, in one word. It holds the nodes that have answered or failed, a quorum, or one
 // side of a partition.
 //
-//   quorum::node_set up = quorum::node_set::all(5);
+//   quorum::node_set up = quorum::node_set::below(5);
 //   up.erase(3);
 //   for (unsigned node : up) ...              // 0, 1, 2, 4
 
@@ -37,7 +37,7 @@ public:
     constexpr explicit node_set(std::uint64_t word) noexcept : word_(word) {}
 
     /// Returns the nodes 0 to n - 1. Requires: n <= 64.
-    [[nodiscard]] static constexpr node_set all(unsigned n) {
+    [[nodiscard]] static constexpr node_set below(unsigned n) {
         COTERIE_ASSERT(n <= max_nodes);
         return n == 0 ? node_set() : node_set(~std::uint64_t{0} >> (max_nodes - n));
     }

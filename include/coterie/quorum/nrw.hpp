@@ -15,7 +15,6 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <span>
 #include <type_traits>
 
 #include <coterie/core/assert.hpp>
@@ -23,6 +22,7 @@
 #include <coterie/core/error.hpp>
 #include <coterie/core/text.hpp>  // IWYU pragma: export
 #include <coterie/quorum/at_least.hpp>
+#include <coterie/quorum/detail/braced_span.hpp>
 #include <coterie/quorum/node_set.hpp>
 #include <coterie/quorum/tally.hpp>
 
@@ -139,35 +139,40 @@ struct nrw {
         return probability_of_at_least(larger(), n, up);
     }
 
-    /// Returns the same, if node i is up with probability up[i]. Requires: up.size() == n.
-    [[nodiscard]] constexpr double read_availability(std::span<const double> up) const {
+    /// Returns the same, if each node has its own probability. Requires: up.size() == n.
+    [[nodiscard]] constexpr double read_availability(detail::braced_span<double> up) const {
         COTERIE_DETAIL_REQUIRE_VALID(*this);
         COTERIE_ASSERT(up.size() == n);
         return probability_of_at_least(r, up);
     }
     /// \copydoc read_availability
-    [[nodiscard]] constexpr double write_availability(std::span<const double> up) const {
+    [[nodiscard]] constexpr double write_availability(detail::braced_span<double> up) const {
         COTERIE_DETAIL_REQUIRE_VALID(*this);
         COTERIE_ASSERT(up.size() == n);
         return probability_of_at_least(w, up);
     }
     /// \copydoc read_availability
-    [[nodiscard]] constexpr double availability(std::span<const double> up) const {
+    [[nodiscard]] constexpr double availability(detail::braced_span<double> up) const {
         COTERIE_DETAIL_REQUIRE_VALID(*this);
         COTERIE_ASSERT(up.size() == n);
         return probability_of_at_least(larger(), up);
     }
 
-    /// Returns a rule for a tally: the sets of nodes that make a read, or a write, succeed. Requires: n <= 64.
-    [[nodiscard]] constexpr count_of read_rule() const {
-        COTERIE_DETAIL_REQUIRE_VALID(*this);
-        return {r, node_set::all(n)};
+    /// Returns a rule for a tally: the sets of these replicas that make a read, or a write, succeed.
+    ///
+    /// Requires: replicas.size() == n, because R and W promise nothing among another number of nodes.
+    [[nodiscard]] constexpr count_of read_rule(node_set replicas) const {
+        return rule_of(r, replicas);
     }
     /// \copydoc read_rule
-    [[nodiscard]] constexpr count_of write_rule() const {
-        COTERIE_DETAIL_REQUIRE_VALID(*this);
-        return {w, node_set::all(n)};
+    [[nodiscard]] constexpr count_of write_rule(node_set replicas) const {
+        return rule_of(w, replicas);
     }
+    /// These are refused, because only the caller knows the numbers of its nodes.
+    // clang-format off: compilers quote these lines in their error
+    [[nodiscard]] count_of read_rule() const = delete;  // Pass your nodes, such as node_set::of({1, 2, 3}), or node_set::below(n) for 0 to n - 1.
+    [[nodiscard]] count_of write_rule() const = delete;  // Pass your nodes, such as node_set::of({1, 2, 3}), or node_set::below(n) for 0 to n - 1.
+    // clang-format on
 
     /// Returns what is wrong with these sizes, and then notes on what may surprise. Faults come first.
     [[nodiscard]] constexpr findings diagnose(const practice& use = {}) const;
@@ -176,6 +181,11 @@ struct nrw {
 
 private:
     [[nodiscard]] constexpr unsigned larger() const noexcept { return r > w ? r : w; }
+    [[nodiscard]] constexpr count_of rule_of(unsigned needed, node_set replicas) const {
+        COTERIE_DETAIL_REQUIRE_VALID(*this);
+        COTERIE_ASSERT(replicas.size() == n && "replicas: expected n nodes");
+        return {needed, replicas};
+    }
 };
 
 /// The kinds of findings. Faults come first, then notes.
@@ -284,7 +294,7 @@ constexpr void say(Out& out, const Parts&... parts) {
 
 /// The nodes first to first + count - 1.
 constexpr node_set nodes_from(unsigned first, unsigned count) {
-    return node_set::all(first + count) - node_set::all(first);
+    return node_set::below(first + count) - node_set::below(first);
 }
 
 /// A write on fallbacks and as few home nodes as allowed, and a read that misses it: home nodes where it can.

@@ -4,7 +4,7 @@
 // Says what a configuration does during a partition, and what it costs otherwise (CAP and PACELC). For each way to
 // part the zones: which side can read and write. Without a partition: how long reads and writes wait.
 //
-//   const auto net = quorum::network::uniform(replicas, 250us, 40ms);       // a delay within zones, and across
+//   const auto net = quorum::network::uniform({2, 1}, 250us, 40ms);         // a delay within zones, and across
 //   const auto report = quorum::pacelc::of(quorum::nrw{3, 2, 2}, *net);
 //   std::puts(to_string(*report).c_str());
 //
@@ -24,6 +24,7 @@
 #include <coterie/core/expected.hpp>
 #include <coterie/quorum/consistency_level.hpp>
 #include <coterie/quorum/delay.hpp>
+#include <coterie/quorum/detail/braced_span.hpp>
 #include <coterie/quorum/node_set.hpp>
 #include <coterie/quorum/nrw.hpp>
 #include <coterie/quorum/tally.hpp>
@@ -59,7 +60,7 @@ public:
     ///
     /// Delays are one way. Errors: bad_network.
     [[nodiscard]] static constexpr expected<network, pacelc_errc> uniform(
-        std::span<const unsigned> replicas, delay within, delay across);
+        detail::braced_span<unsigned> replicas, delay within, delay across);
 
     /// Sets the delay between two zones, in both directions, or that within one zone. Errors: bad_network.
     [[nodiscard]] constexpr expected<void, pacelc_errc> set_delay(std::size_t a, std::size_t b,
@@ -159,6 +160,8 @@ public:
                                                                     const network& net);
 
     /// Judges any rules. `they_meet` says whether each read quorum meets each write quorum.
+    ///
+    /// Requires: the rules know only nodes of `net.nodes()`.
     template <quorum_rule Read, quorum_rule Write>
     [[nodiscard]] static constexpr pacelc of(const Read& read, const Write& write, bool they_meet,
                                              const network& net);
@@ -265,7 +268,7 @@ constexpr const char* letter_of(choice c, const char* other) noexcept {
 
 }  // namespace detail
 
-constexpr expected<network, pacelc_errc> network::uniform(std::span<const unsigned> replicas,
+constexpr expected<network, pacelc_errc> network::uniform(detail::braced_span<unsigned> replicas,
                                                           delay within, delay across) {
     network net;
     unsigned total = 0;
@@ -295,13 +298,13 @@ constexpr node_set network::nodes(std::size_t zone) const {
     COTERIE_ASSERT(zone < zones_);
     unsigned before = 0;
     for (std::size_t i = 0; i < zone; ++i) before += replicas_[i];
-    return node_set::all(before + replicas_[zone]) - node_set::all(before);
+    return node_set::below(before + replicas_[zone]) - node_set::below(before);
 }
 
 constexpr node_set network::nodes() const noexcept {
     unsigned total = 0;
     for (const unsigned count : replicas_) total += count;
-    return node_set::all(total);
+    return node_set::below(total);
 }
 
 constexpr delay network::round_trip(std::size_t zone, unsigned node) const {
@@ -316,7 +319,7 @@ constexpr pacelc pacelc::judge_zones(const Read& reads, const Write& writes, boo
                                      const network& net) {
     pacelc report;
     report.consistent_ = consistent;
-    const node_set zones = node_set::all(static_cast<unsigned>(net.zones()));
+    const node_set zones = node_set::below(static_cast<unsigned>(net.zones()));
     // The first side is the one with zone 0, so that each partition comes once.
     for (std::uint64_t word = 1; word < zones.word(); word += 2) {
         const node_set first(word);
@@ -335,6 +338,13 @@ constexpr pacelc pacelc::judge_zones(const Read& reads, const Write& writes, boo
 template <quorum_rule Read, quorum_rule Write>
 constexpr pacelc pacelc::of(const Read& read, const Write& write, bool they_meet,
                             const network& net) {
+    const auto fits = [&net]<class Rule>([[maybe_unused]] const Rule& rule) {
+        if constexpr (detail::knows_its_nodes<Rule>)
+            return rule.known_nodes().is_subset_of(net.nodes());
+        else
+            return true;
+    };
+    COTERIE_ASSERT(fits(read) && fits(write) && "rules: expected only nodes of the network");
     return judge_zones([&](unsigned, node_set nodes) { return read.is_quorum(nodes); },
                        [&](unsigned, node_set nodes) { return write.is_quorum(nodes); }, they_meet,
                        net);
@@ -343,7 +353,7 @@ constexpr pacelc pacelc::of(const Read& read, const Write& write, bool they_meet
 constexpr expected<pacelc, pacelc_errc> pacelc::of(const nrw& c, const network& net) {
     if (!c.is_valid() || c.n != net.nodes().size())
         return unexpected(pacelc_errc::bad_configuration);
-    return of(c.read_rule(), c.write_rule(), c.reads_meet_writes(), net);
+    return of(c.read_rule(net.nodes()), c.write_rule(net.nodes()), c.reads_meet_writes(), net);
 }
 
 constexpr expected<pacelc, pacelc_errc> pacelc::of(consistency_level read, consistency_level write,
@@ -352,7 +362,7 @@ constexpr expected<pacelc, pacelc_errc> pacelc::of(consistency_level read, consi
     if (!verdict.has_value()) return unexpected(pacelc_errc::bad_configuration);
     const auto rule_in = [&net](consistency_level level) {
         return [&net, level](unsigned zone, node_set nodes) {
-            return level_rule::of(net.replicas(), {level, zone})->is_quorum(nodes);
+            return level_rule::numbered_from_zero(net.replicas(), {level, zone})->is_quorum(nodes);
         };
     };
     return judge_zones(rule_in(read), rule_in(write), *verdict == level_verdict::everywhere, net);

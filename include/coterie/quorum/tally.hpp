@@ -4,19 +4,24 @@
 // Counts the answers and failures of one request, and says whether they are enough. It says `reached` with the answer
 // that completes a quorum. It says `impossible` with the failure after which no quorum is left. Both are final.
 //
-//   const auto replicas = quorum::node_set::of({1, 2, 3});     // node_set::all(3) is 0, 1 and 2
+//   const auto replicas = quorum::node_set::of({1, 2, 3});
 //   quorum::tally votes(quorum::majority_of(replicas), replicas);
 //   switch (votes.answered(from)) { case quorum::verdict::reached: ... }
 //
 // A rule says which sets of nodes are quorums. It is any type with a monotone `is_quorum(node_set)`. This header has
 // rules that count nodes, add weights, or ask for two quorums at once, as while members change (Ongaro, "Consensus:
 // Bridging Theory and Practice", 2014, section 4.3). Consistency levels and expressions are rules too.
+//
+// A rule may also have `known_nodes()`, as all of these have. A tally then refuses to ask any other node, because its
+// caller numbers the nodes in another way than the rule.
 
+#include <array>
 #include <concepts>
 #include <cstdint>
-#include <span>
 
+#include <coterie/core/assert.hpp>
 #include <coterie/core/detail/printer.hpp>
+#include <coterie/quorum/detail/braced_span.hpp>
 #include <coterie/quorum/node_set.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
@@ -29,6 +34,15 @@ concept quorum_rule = requires(const Q& rule, node_set nodes) {
     { rule.is_quorum(nodes) } -> std::same_as<bool>;
 };
 
+namespace detail {
+
+template <class Rule>
+concept knows_its_nodes = requires(const Rule& rule) {
+    { rule.known_nodes() } -> std::same_as<node_set>;
+};
+
+}  // namespace detail
+
 /// A rule: any `needed` of `nodes` are a quorum.
 struct count_of {
     unsigned needed = 1;
@@ -38,6 +52,9 @@ struct count_of {
     [[nodiscard]] constexpr bool is_quorum(node_set s) const noexcept {
         return (s & nodes).size() >= needed;
     }
+    /// Returns the nodes that a tally may ask.
+    [[nodiscard]] constexpr node_set known_nodes() const noexcept { return nodes; }
+
     friend constexpr bool operator==(const count_of&, const count_of&) noexcept = default;
 };
 
@@ -48,20 +65,42 @@ struct count_of {
     return {nodes.size() / 2 + 1, nodes};
 }
 
+/// A node's number, and its weight.
+struct node_weight {
+    unsigned node = 0;
+    std::uint32_t weight = 1;
+};
+
 /// A rule: nodes whose weights add up to `needed` are a quorum.
 ///
-/// The weights must outlive the rule. Node i has weights[i], and nodes beyond the last have none. Any two quorums
-/// meet if `needed` is more than half of the sum.
-struct weight_of {
-    std::uint64_t needed = 1;
-    std::span<const std::uint32_t> weights;
+/// Any two quorums meet if `needed` is more than half of the sum.
+class weight_of {
+public:
+    /// Makes the rule: `weight_of(3, {{.node = 1, .weight = 2}, {.node = 2}, {.node = 3}})`.
+    ///
+    /// Requires: each node is below 64, and is listed once.
+    constexpr weight_of(std::uint64_t needed, detail::braced_span<node_weight> weights)
+        : needed_(needed) {
+        for (const auto& [node, weight] : weights) {
+            COTERIE_ASSERT(!nodes_.contains(node) && "weights: expected each node once");
+            nodes_.insert(node);
+            weights_[node] = weight;
+        }
+    }
 
     /// Returns whether these nodes are a quorum. Complexity: linear in the size of the set.
     [[nodiscard]] constexpr bool is_quorum(node_set s) const noexcept {
         std::uint64_t sum = 0;
-        for (const unsigned node : s) sum += node < weights.size() ? weights[node] : 0;
-        return sum >= needed;
+        for (const unsigned node : s) sum += weights_[node];
+        return sum >= needed_;
     }
+    /// Returns the nodes that a tally may ask.
+    [[nodiscard]] constexpr node_set known_nodes() const noexcept { return nodes_; }
+
+private:
+    std::uint64_t needed_;
+    node_set nodes_;
+    std::array<std::uint32_t, node_set::max_nodes> weights_{};
 };
 
 /// A rule that refers to another one, so that a tally makes no copy.
@@ -74,6 +113,12 @@ public:
 
     /// Returns whether these nodes are a quorum.
     [[nodiscard]] constexpr bool is_quorum(node_set s) const { return rule_->is_quorum(s); }
+    /// Returns the nodes that a tally may ask.
+    [[nodiscard]] constexpr node_set known_nodes() const
+        requires detail::knows_its_nodes<Rule>
+    {
+        return rule_->known_nodes();
+    }
 
 private:
     const Rule* rule_;
@@ -90,6 +135,12 @@ struct both_of {
     /// Returns whether these nodes are a quorum.
     [[nodiscard]] constexpr bool is_quorum(node_set s) const {
         return first.is_quorum(s) && second.is_quorum(s);
+    }
+    /// Returns the nodes that a tally may ask: those of either rule.
+    [[nodiscard]] constexpr node_set known_nodes() const
+        requires detail::knows_its_nodes<First> && detail::knows_its_nodes<Second>
+    {
+        return first.known_nodes() | second.known_nodes();
     }
 };
 
@@ -124,7 +175,13 @@ template <quorum_rule Rule>
 class tally {
 public:
     /// Begins to count for a request that was sent to the nodes `asked`. An empty quorum is reached at once.
-    constexpr tally(Rule rule, node_set asked) : rule_(rule), asked_(asked), pending_(asked) {}
+    ///
+    /// Requires: the rule knows each of these nodes. It may know more.
+    constexpr tally(Rule rule, node_set asked) : rule_(rule), asked_(asked), pending_(asked) {
+        if constexpr (detail::knows_its_nodes<Rule>)
+            COTERIE_ASSERT(asked.is_subset_of(rule_.known_nodes()) &&
+                           "asked: expected only nodes of the rule");
+    }
 
     /// Reports that a node has answered. Returns: the verdict now. Complexity: two questions to the rule.
     constexpr verdict answered(unsigned node) {

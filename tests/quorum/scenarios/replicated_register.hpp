@@ -286,7 +286,7 @@ private:
             name_, {.kind = check::register_call::write, .value = value}, true_time());
         any_rule enough = rules_.reads;
         if (wrong(mistake::stamp_from_one_node))
-            enough = quorum::count_of{1, quorum::node_set::all(design_.replicas)};
+            enough = quorum::count_of{1, quorum::node_set::below(design_.replicas)};
         const opt_version newest = co_await ask(verb::read, {}, enough);
         if (!newest) co_return;
         if (wrong(mistake::own_stamp_forgotten)) last_counter_ = 0;
@@ -302,7 +302,7 @@ private:
         const std::uint64_t request = ++requests_;
         const unsigned n = design_.replicas;
         quorum::tally<any_rule> votes(std::move(rule),
-                                      quorum::node_set::all(design_.fallbacks > 0 ? 2 * n : n));
+                                      quorum::node_set::below(design_.fallbacks > 0 ? 2 * n : n));
         version newest;
         const steady_time deadline = self_.now() + give_up_after;
         steady_time again = self_.now();
@@ -331,7 +331,7 @@ private:
     // To the homes among those that have not answered; and, when it is not the first time, to their fallbacks.
     void send(quorum::node_set pending, message m, bool repeated) {
         const unsigned n = design_.replicas;
-        for (const unsigned home : pending& quorum::node_set::all(n)) {
+        for (const unsigned home : pending& quorum::node_set::below(n)) {
             m.home = home;
             net_.send(self_, home, m);
             if (!repeated || design_.fallbacks == 0) continue;
@@ -363,7 +363,8 @@ inline design counting(const quorum::nrw& c, const quorum::practice& use = {},
         d.fallbacks = 2;
         d.rules_of = {{sloppy_rule(c.n, c.r, use.pr), sloppy_rule(c.n, c.w, use.pw)}};
     } else {
-        d.rules_of = {{c.read_rule(), c.write_rule()}};
+        const auto replicas = quorum::node_set::below(c.n);
+        d.rules_of = {{c.read_rule(replicas), c.write_rule(replicas)}};
     }
     return d;
 }

@@ -154,7 +154,7 @@ public:
           design_(d),
           uses_(uses),
           left_(left),
-          everyone_(quorum::node_set::all(d.nodes)) {
+          everyone_(quorum::node_set::below(d.nodes)) {
         vote_ = get<vote>(self.disk(), "vote");
         round_ = self.incarnation() << 32;
         heard_until_ = self.now() + promise_time;
@@ -208,7 +208,7 @@ private:
     }
 
     void claim() {
-        votes_ = {rule(), everyone_};
+        votes_ = {rule(), rule().nodes};
         asked_at_ = lease_clock();
         claim_again_ = self_.now() + promise_time / 5;
         ++round_;

@@ -146,7 +146,7 @@ bool basic_coordinator<Key, Value>::keep_own(request& q) const {
     if (own == q.size) return false;
     q.nodes[0] = q.nodes[own];
     q.size = 1;
-    q.now = slot_set::all(1);
+    q.now = slot_set::below(1);
     q.next = {};
     return true;
 }

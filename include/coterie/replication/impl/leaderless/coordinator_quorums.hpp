@@ -55,17 +55,15 @@ bool basic_coordinator<Key, Value>::demand_by_level(const request& q, requiremen
     // For other levels all replicas are in one place: there may be many zones.
     const bool is_by_zone = is_local || level == consistency_level::each_quorum;
     std::array<slot_set, level_rule::max_datacenters> sites{};
-    std::array<unsigned, level_rule::max_datacenters> sizes{};
     for (const unsigned slot : ring) {
         const std::uint32_t zone = is_by_zone ? at(q, slot).zone : 0;
         if (zone >= sites.size()) return false;
         sites[zone].insert(slot);
-        ++sizes[zone];
     }
     const auto own = numbers_.find(identity_.name);
     if (is_local && (own == numbers_.end() || peers_[own->second].zone == no_zone)) return false;
     const auto rule =
-        level_rule::of(std::span(sizes).first(std::min(zones_.size(), sizes.size())),
+        level_rule::of(std::span(sites).first(std::min(zones_.size(), sites.size())),
                        {.level = level, .datacenter = is_local ? peers_[own->second].zone : 0});
     if (!rule.has_value()) return false;
     unsigned by_site = 0;

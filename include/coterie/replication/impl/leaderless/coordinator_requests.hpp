@@ -139,7 +139,7 @@ expected<std::uint64_t, not_sent> basic_coordinator<Key, Value>::begin_read(
     q.has_seen = seen != nullptr;
     if (q.has_seen) q.seen = *seen;
     if (options.is_own && !keep_own(q)) return refuse(q, not_sent::unavailable);
-    if (q.is_sloppy) q.reserved = slot_set::all(2 * q.size) - slot_set::all(q.size);
+    if (q.is_sloppy) q.reserved = slot_set::below(2 * q.size) - slot_set::below(q.size);
     if (options.find_bad() != nullptr ||
         !demand(q, q.needs, options.r, options.pr, options.level, false) ||
         (options.max_age.count() > 0 && q.size > 1 && q.needs.missing({}).first == 1))
@@ -195,7 +195,7 @@ expected<std::uint64_t, not_sent> basic_coordinator<Key, Value>::begin_write(
     q.is_atomic = false;
     q.repair = read_repair::none;
     if (options.find_bad() != nullptr) return unexpected(not_sent::invalid_option);
-    if (q.is_sloppy) q.reserved = slot_set::all(2 * q.size) - slot_set::all(q.size);
+    if (q.is_sloppy) q.reserved = slot_set::below(2 * q.size) - slot_set::below(q.size);
     if (!demand(q, q.needs, options.w, options.pw, options.level, true))
         return unexpected(not_sent::invalid_option);
     const unsigned dw = options.dw;
@@ -281,7 +281,7 @@ void basic_coordinator<Key, Value>::ask_enough(request& q, output& out) {
 template <class Key, replicated_value Value>
 bool basic_coordinator<Key, Value>::ask_one_more(request& q, output& out) {
     std::optional<unsigned> next =
-        nearest(q, slot_set::all(q.size) - q.votes->answers() - q.asked - q.votes->failures());
+        nearest(q, slot_set::below(q.size) - q.votes->answers() - q.asked - q.votes->failures());
     if (!next.has_value() && q.is_sloppy && q.is_read) next = take_stand_in(q);
     if (!next.has_value()) return false;
     q.by_fingerprint = false;  // the one that should send the value may be the slow one
