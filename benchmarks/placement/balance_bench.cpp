@@ -13,6 +13,8 @@
 #include <coterie/core/random.hpp>
 #include <coterie/placement/hash_ring.hpp>
 #include <coterie/placement/maglev.hpp>
+#include <coterie/placement/node.hpp>
+#include <coterie/placement/token.hpp>
 
 #include "placement/numbered.hpp"
 #include "support/measure.hpp"
@@ -29,7 +31,8 @@ std::vector<double> loads_of(const placement::hash_ring& ring, std::uint32_t rep
     const double share = static_cast<double>(loads.size()) / (static_cast<double>(keys) * replicas);
     coterie::rng random(1);
     for (std::size_t i = 0; i < keys; ++i) {
-        for (const auto node : ring.replicas(random()).first(replicas)) loads[node] += share;
+        for (const auto node : ring.replicas(placement::hash_token(random())).first(replicas))
+            loads[node.sorted_position()] += share;
     }
     return loads;
 }
@@ -50,13 +53,13 @@ void count_balance(benchmark::UserCounters& counters, std::uint32_t virtual_node
 
 /// Returns the percentage of the entries that move between two nodes that stay.
 double needless_moves(const placement::maglev& before, std::size_t leaving) {
-    auto staying = before.nodes();
+    std::vector<placement::node> staying = before.nodes();
     staying.erase(staying.begin() + static_cast<std::ptrdiff_t>(leaving));
     const auto entries = static_cast<std::uint32_t>(before.entries().size());
     const auto after = placement::maglev::make(staying, entries).value();
     double moved = 0;
     for (std::size_t i = 0; i < entries; ++i) {
-        const std::size_t owner = before.entries()[i];
+        const std::size_t owner = before.entries()[i].sorted_position();
         const bool has_moved = before.nodes()[owner].name != after.nodes()[after.entries()[i]].name;
         if (has_moved && owner != leaving) ++moved;
     }

@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -14,7 +15,9 @@
 #include <coterie/placement/hash_ring.hpp>
 #include <coterie/placement/jump_hash.hpp>
 #include <coterie/placement/maglev.hpp>
+#include <coterie/placement/node.hpp>
 #include <coterie/placement/rendezvous.hpp>
+#include <coterie/placement/token.hpp>
 
 #include "placement/numbered.hpp"
 #include "support/measure.hpp"
@@ -46,18 +49,18 @@ const hash_ring& ring() {
     return made;
 }
 
-const std::vector<std::pair<std::uint64_t, node_index>>& points() {
+const std::vector<std::pair<std::uint64_t, std::uint32_t>>& points() {
     static const auto drawn = [] {
         coterie::rng random(2);
-        std::vector<std::pair<std::uint64_t, node_index>> all;
-        for (node_index i = 0; i < 128'000; ++i) all.emplace_back(random(), i / 128);
+        std::vector<std::pair<std::uint64_t, std::uint32_t>> all;
+        for (std::uint32_t i = 0; i < 128'000; ++i) all.emplace_back(random(), i / 128);
         return all;
     }();
     return drawn;
 }
 
 std::uint64_t walk_map(std::uint64_t hash) {
-    static const std::map<std::uint64_t, node_index> map(points().begin(), points().end());
+    static const std::map<std::uint64_t, std::uint32_t> map(points().begin(), points().end());
     std::uint64_t found[3] = {~0U, ~0U, ~0U};
     std::size_t count = 0;
     for (auto at = map.lower_bound(hash); count < 3; ++at) {
@@ -65,6 +68,10 @@ std::uint64_t walk_map(std::uint64_t hash) {
         if (at->second != found[0] && at->second != found[1]) found[count++] = at->second;
     }
     return found[0] + found[1] + found[2];
+}
+
+std::uint32_t sum_of_three(std::span<const node_index> list) {
+    return list[0].sorted_position() + list[1].sorted_position() + list[2].sorted_position();
 }
 
 std::uint64_t read_array(std::uint64_t hash) {
@@ -77,14 +84,14 @@ std::uint64_t read_array(std::uint64_t hash) {
     bench::measure_call("walk_a_map_for_3_of_1000", {}, each_key(walk_map));
     bench::measure_call("ring_3_of_1000", bench::at_most("read_a_random_place", 12),
                         each_key([](std::uint64_t hash) {
-                            const auto list = ring().replicas(hash);
-                            return list[0] + list[1] + list[2];
+                            const auto list = ring().replicas(hash_token(hash));
+                            return sum_of_three(list);
                         }));
     bench::measure_call("ring_3_of_1000_beside_the_map",
                         bench::at_most("walk_a_map_for_3_of_1000", 0.1),
                         each_key([](std::uint64_t hash) {
-                            const auto list = ring().replicas(hash);
-                            return list[0] + list[1] + list[2];
+                            const auto list = ring().replicas(hash_token(hash));
+                            return sum_of_three(list);
                         }));
     bench::measure_call("sort_128000_points", {}, [] {
         auto sorted = points();
@@ -93,17 +100,18 @@ std::uint64_t read_array(std::uint64_t hash) {
     });
     bench::measure_call("make_a_ring_of_1000", bench::at_most("sort_128000_points", 3),
                         [] { return hash_ring::make(numbered(1'000))->points(); });
-    bench::measure_call("jump_among_1000", "read_a_random_place",
-                        each_key([](std::uint64_t hash) { return jump_hash(hash, 1'000); }));
+    bench::measure_call("jump_among_1000", "read_a_random_place", each_key([](std::uint64_t hash) {
+                            return jump_hash(hash_token(hash), 1'000);
+                        }));
     bench::measure_call(
         "maglev_among_1000", "read_a_random_place",
         [look = each_key([table = maglev::make(numbered(1'000)).value()](std::uint64_t hash) {
-             return table.owner(hash);
+             return table.owner(hash_token(hash)).sorted_position();
          })]() mutable { return look(); });
     bench::measure_call(
         "rendezvous_among_30", "read_a_random_place",
         [look = each_key([nodes = rendezvous::make(numbered(30)).value()](std::uint64_t hash) {
-             return nodes.owner(hash);
+             return nodes.owner(hash_token(hash)).sorted_position();
          })]() mutable { return look(); });
     return true;
 }();

@@ -19,6 +19,7 @@
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/placement/hash_ring.hpp>
+#include <coterie/placement/token.hpp>
 #include <coterie/replication/last_writer_wins.hpp>
 #include <coterie/replication/memory_store.hpp>
 #include <coterie/replication/replicated_map.hpp>
@@ -76,7 +77,7 @@ public:
         replication::replicated_map_options options;
         options.copies.grace = grace;
         options.copies.page_interval = options.copies.hint_retry = 10s;
-        for (const auto n : ring.preference_list(token_of(key), 5))
+        for (const auto n : ring.preference_list(placement::hash_token(token_of(key)), 5))
             net_.add(ring.nodes()[n].name, [this, ring, options](host& node) mutable {
                 // Not for a disk that is new later.
                 options.copies.is_new_cluster =

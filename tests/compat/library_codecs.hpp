@@ -365,6 +365,21 @@ void visit_coordination(auto& visit) {
     visit("keyspace", keys);
 }
 
+/// Returns the position of a node. Up to 0.5.0, an index was that number.
+std::uint32_t position_of_node(auto index) {
+    if constexpr (requires { index.sorted_position(); }) {
+        return index.sorted_position();
+    } else {
+        return index;
+    }
+}
+
+/// Returns a hash as the type that `owner` takes. Up to 0.5.0, that was a number.
+template <class Ring, class Index, class Token>
+Token token_for_owner(Index (Ring::*)(Token) const noexcept, std::uint64_t hash) {
+    return Token(hash);
+}
+
 /// The results that say where stored keys are. With other results a later release would look in the wrong place.
 void visit_places(auto& visit) {
     const std::vector<placement::node> nodes{
@@ -377,10 +392,11 @@ void visit_places(auto& visit) {
     const auto maglev = placement::maglev::make(nodes, 251).value();
     std::vector<std::uint32_t> by_ring, by_rendezvous, by_maglev, by_jump;
     for (std::uint64_t i = 0; i < 32; ++i) {
-        const std::uint64_t hash = i * 0x9E37'79B9'7F4A'7C15;
-        for (const placement::node_index n : ring.replicas(hash)) by_ring.push_back(n);
-        by_rendezvous.push_back(rendezvous.owner(hash));
-        by_maglev.push_back(maglev.owner(hash));
+        const auto hash = token_for_owner(&placement::rendezvous::owner, i * 0x9E37'79B9'7F4A'7C15);
+        for (const placement::node_index n : ring.replicas(hash))
+            by_ring.push_back(position_of_node(n));
+        by_rendezvous.push_back(position_of_node(rendezvous.owner(hash)));
+        by_maglev.push_back(position_of_node(maglev.owner(hash)));
         by_jump.push_back(placement::jump_hash(hash, 100));
     }
     visit("place/hash_ring", by_ring);

@@ -7,6 +7,7 @@
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/placement/hash_ring.hpp>
+#include <coterie/placement/token.hpp>
 #include <coterie/replication/detail/leaderless/store_mark.hpp>
 #include <coterie/replication/detail/ring/ring_message.hpp>
 #include <coterie/replication/ring_manager.hpp>
@@ -66,7 +67,8 @@ TEST_CASE("the marks of each release say that a store is complete") {
     ring_view view(ring_of_one(node), 7);
     // The one point divides the tokens into two ranges.
     const std::uint64_t ranges =
-        hash_of(secret, view.now().same_until(0), node) + hash_of(secret, ~std::uint64_t{0}, node);
+        hash_of(secret, view.now().same_until(placement::hash_token(0)), node) +
+        hash_of(secret, ~std::uint64_t{0}, node);
     const auto bit = [](unsigned n) { return std::uint64_t{1} << n; };
     const std::uint64_t of_0_2 =
         bit(62) + ((ranges + hash_of(secret, node, std::uint64_t{7})) >> 2);

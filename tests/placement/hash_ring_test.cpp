@@ -15,6 +15,7 @@
 #include <coterie/core/random.hpp>
 #include <coterie/placement/hash_ring.hpp>
 #include <coterie/placement/node.hpp>
+#include <coterie/placement/token.hpp>
 
 #include "support/catch.hpp"
 #include "support/seed.hpp"
@@ -130,9 +131,9 @@ TEST_CASE("a key has the nodes that a plain walk over the points finds") {
             hashes.insert(hashes.end(), {at.first - 1, at.first, at.first + 1});
         for (const std::uint64_t hash : hashes) {
             auto list = walk(points, hash, count);
-            REQUIRE(names(ring, ring.preference_list(hash, count)) == list);
-            list.resize(ring.replicas(hash).size());
-            REQUIRE(names(ring, ring.replicas(hash)) == list);
+            REQUIRE(names(ring, ring.preference_list(hash_token(hash), count)) == list);
+            list.resize(ring.replicas(hash_token(hash)).size());
+            REQUIRE(names(ring, ring.replicas(hash_token(hash))) == list);
         }
     }
 }
@@ -152,9 +153,9 @@ TEST_CASE("where points of two nodes meet, the lesser name comes first") {
     for (const std::uint64_t place : places)
         for (const std::uint64_t hash : {place - 1, place, place + 1}) {
             auto list = walk(points, hash, 4);
-            REQUIRE(names(ring, ring.preference_list(hash, 4)) == list);
+            REQUIRE(names(ring, ring.preference_list(hash_token(hash), 4)) == list);
             std::erase(list, other);
-            REQUIRE(names(without, without.preference_list(hash, 3)) == list);
+            REQUIRE(names(without, without.preference_list(hash_token(hash), 3)) == list);
         }
 }
 
@@ -169,13 +170,13 @@ TEST_CASE("copies are the beginning of the preference list, whatever the zones a
         const auto ring = hash_ring::make(nodes, {.copies = copies, .points = 20}).value();
         for (int k = 0; k < 50; ++k) {
             const std::uint64_t hash = k == 0 ? ~std::uint64_t{0} : random();
-            const auto list = ring.preference_list(hash, count + 1);
-            const auto first = ring.replicas(hash);
+            const auto list = ring.preference_list(hash_token(hash), count + 1);
+            const auto first = ring.replicas(hash_token(hash));
             REQUIRE(list.size() == count);
             REQUIRE(first.size() == std::min<std::size_t>(copies, count));
             CHECK(std::ranges::equal(first, std::span(list).first(first.size())));
             CHECK(std::set(list.begin(), list.end()).size() == count);
-            CHECK(ring.owner(hash) == list[0]);
+            CHECK(ring.owner(hash_token(hash)) == list[0]);
         }
     }
 }
@@ -194,9 +195,9 @@ TEST_CASE("a key goes to a node that comes, or stays; when one leaves, only its 
         for (int k = 0; k < 300; ++k) {
             const std::uint64_t hash = random();
             std::vector<std::string> before, after;
-            for (const node_index n : with.preference_list(hash, nodes.size() + 1))
+            for (const node_index n : with.preference_list(hash_token(hash), nodes.size() + 1))
                 if (with.nodes()[n].name != gone) before.push_back(with.nodes()[n].name);
-            for (const node_index n : without.preference_list(hash, nodes.size()))
+            for (const node_index n : without.preference_list(hash_token(hash), nodes.size()))
                 after.push_back(without.nodes()[n].name);
             REQUIRE(before == after);
         }
@@ -215,7 +216,7 @@ TEST_CASE("copies go to several zones first, and then to several racks") {
     rng random(test::seed());
     for (int i = 0; i < 1'000; ++i) {
         std::set<std::string> first_zones, racks;
-        const auto list = ring.replicas(random());
+        const auto list = ring.replicas(hash_token(random()));
         for (const node_index n : list.first(2)) first_zones.insert(ring.nodes()[n].zone);
         for (const node_index n : list) racks.insert(ring.nodes()[n].zone + ring.nodes()[n].rack);
         REQUIRE(first_zones.size() == 2);
@@ -232,7 +233,7 @@ TEST_CASE("a node has keys by its weight, and a tiny weight keeps a point") {
     CHECK(ring.points() == 3 * 2'000 + 2'000 + 1);
     std::vector<int> keys(3);
     rng random(7);
-    for (int i = 0; i < 100'000; ++i) ++keys[ring.owner(random())];
+    for (int i = 0; i < 100'000; ++i) ++keys[ring.owner(hash_token(random())).sorted_position()];
     CHECK(keys[0] > 73'000);
     CHECK(keys[0] < 77'000);
 }
@@ -241,7 +242,8 @@ TEST_CASE("a ring is the same on every machine and in every version") {
     const auto ring =
         hash_ring::make({{.name = "c"}, {.name = "a"}, {.name = "a long name of a node"}}).value();
     std::string owners;
-    for (std::uint64_t i = 0; i < 32; ++i) owners += std::to_string(ring.owner(i << 59));
+    for (std::uint64_t i = 0; i < 32; ++i)
+        owners += std::to_string(ring.owner(hash_token(i << 59)).sorted_position());
     CHECK(owners == "00112112212121010200110111021202");
 }
 
@@ -261,5 +263,5 @@ TEST_CASE("what cannot be placed is refused") {
     CHECK(error_of({{.name = "a"}}, {.copies = 0}) == invalid_option);
     CHECK(error_of({{.name = "a"}}, {.points = 65'537}) == invalid_option);
     CHECK(error_of({{.name = "a", .weight = 1e6}}, {.points = 65'536}) == too_large);
-    CHECK(hash_ring::make({{.name = "a"}})->replicas(5).size() == 1);
+    CHECK(hash_ring::make({{.name = "a"}})->replicas(hash_token(5)).size() == 1);
 }

@@ -11,6 +11,7 @@
 #include <coterie/placement/hash_ring.hpp>
 #include <coterie/placement/moved.hpp>
 #include <coterie/placement/node.hpp>
+#include <coterie/placement/token.hpp>
 
 #include "support/catch.hpp"
 #include "support/seed.hpp"
@@ -22,7 +23,7 @@ namespace {
 
 std::set<std::string> holders(const hash_ring& ring, std::uint64_t hash) {
     std::set<std::string> names;
-    for (const node_index n : ring.replicas(hash)) names.insert(ring.nodes()[n].name);
+    for (const node_index n : ring.replicas(hash_token(hash))) names.insert(ring.nodes()[n].name);
     return names;
 }
 

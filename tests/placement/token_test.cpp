@@ -41,13 +41,43 @@ static_assert(!placement_key<double> && !placement_key<bool> && !placement_key<c
               !placement_key<const int*> && !placement_key<const std::byte*> &&
               !placement_key<std::vector<int>> && !placement_key<std::wstring>);
 
+template <class Token>
+constexpr int calls_that_take = int {
+    requires(const hash_ring& ring, const Token& t) { ring.owner(t); }  // namespace
+}
++ int {
+    requires(const hash_ring& ring, const Token& t) { ring.replicas(t); }
+}
++ int {
+    requires(const hash_ring& ring, const Token& t) { ring.same_until(t); }
+}
++ int {
+    requires(const hash_ring& ring, const Token& t) { ring.preference_list(t, 1); }
+}
++ int {
+    requires(const rendezvous& drawing, const Token& t) { drawing.owner(t); }
+}
++ int {
+    requires(const rendezvous& drawing, const Token& t) { drawing.preference_list(t, 1); }
+}
++ int {
+    requires(const maglev& table, const Token& t) { table.owner(t); }
+}
++ int {
+    requires(bounded_loads & loads, const Token& t) { loads.add(t); }
+}
++ int{requires(const Token& t){jump_hash(t, 1);
+}  // namespace
+}
+;
+
 std::vector<node> four() { return {{.name = "a"}, {.name = "b"}, {.name = "c"}, {.name = "d"}}; }
 
 /// Checks that no node gets more than 30 % of 4,000 keys.
 template <class Place>
 void check_even(Place place) {
     std::array<int, 4> keys{};
-    for (std::uint32_t i = 0; i < 4'000; ++i) ++keys.at(place(i));
+    for (std::uint32_t i = 0; i < 4'000; ++i) ++keys.at(node_index(place(i)).sorted_position());
     CHECK(std::ranges::max(keys) <= 1'200);
 }
 
@@ -100,7 +130,7 @@ TEST_CASE("keys are spread evenly, and each call places a key as its token") {
         bounded_loads by_key(ring), by_token(ring);
         for (std::uint32_t i = 0; i < 50; ++i) {
             const auto key = key_of(i);
-            const std::uint64_t token = key_token(key);
+            const hash_token token = key_token(key);
             CHECK(ring.owner_of_key(key) == ring.owner(token));
             CHECK(std::ranges::equal(ring.replicas_of_key(key), ring.replicas(token)));
             CHECK(ring.preference_list_of_key(key, 4) == ring.preference_list(token, 4));
@@ -120,7 +150,8 @@ TEST_CASE("a hash of 32 bits or fewer is spread over all nodes") {
     const auto ring = hash_ring::make(four()).value();
     const auto table = maglev::make(four(), 401).value();
     const auto drawing = rendezvous::make(four()).value();
-    const auto check = [&](auto hash_of) {
+    const auto check = [&](auto narrow_hash_of) {
+        const auto hash_of = [&](std::uint32_t i) { return hash_token(narrow_hash_of(i)); };
         bounded_loads loads(ring, 100);
         check_even([&](std::uint32_t i) { return ring.owner(hash_of(i)); });
         check_even([&](std::uint32_t i) { return ring.replicas(hash_of(i))[0]; });
@@ -128,14 +159,17 @@ TEST_CASE("a hash of 32 bits or fewer is spread over all nodes") {
         check_even([&](std::uint32_t i) { return loads.add(hash_of(i)); });
         for (std::uint32_t i = 0; i < 50; ++i) {
             CHECK(ring.preference_list(hash_of(i), 1)[0] == ring.owner(hash_of(i)));
-            CHECK(ring.owner(ring.same_until(hash_of(i))) == ring.owner(hash_of(i)));
+            CHECK(ring.owner(hash_token(ring.same_until(hash_of(i)))) == ring.owner(hash_of(i)));
         }
-        // These two mix the hash themselves.
-        const auto widened = [&](std::uint32_t i) {
-            return static_cast<std::uint64_t>(hash_of(i));
-        };
-        check_even([&](std::uint32_t i) { return drawing.owner(widened(i)); });
-        check_even([&](std::uint32_t i) { return jump_hash(widened(i), 4); });
+        // These two mix the hash themselves. Stored data was placed by the widened hash, not by the spread one.
+        check_even([&](std::uint32_t i) { return drawing.owner(hash_of(i)); });
+        check_even([&](std::uint32_t i) { return jump_hash(hash_of(i), 4); });
+        for (std::uint32_t i = 0; i < 50; ++i) {
+            const hash_token widened(static_cast<std::uint64_t>(narrow_hash_of(i)));
+            CHECK(drawing.owner(hash_of(i)) == drawing.owner(widened));
+            CHECK(drawing.preference_list(hash_of(i), 4) == drawing.preference_list(widened, 4));
+            CHECK(jump_hash(hash_of(i), 1'000) == jump_hash(widened, 1'000));
+        }
     };
     check(crc_of_user);
     check(java_hash_of_user);
@@ -144,21 +178,33 @@ TEST_CASE("a hash of 32 bits or fewer is spread over all nodes") {
 }
 
 TEST_CASE("64-bit tokens and small literals stay as they are") {
-    const auto token = [](hash_token hash) { return hash.value(); };
+    const auto token = [](const auto& hash) { return hash_token(hash).value(); };
     CHECK(token(std::uint64_t{5}) == 5);
     CHECK(token(std::int64_t{0xDEAD'BEEF}) == 0xDEAD'BEEF);
     CHECK(token(std::atomic<std::uint64_t>(5)) == 5);
-    CHECK(token({}) == 0);
+    CHECK(hash_token().value() == 0);
     CHECK(token(0U) == 0);
     CHECK(token(42) == 42);
     CHECK(token(1'000'000) == 1'000'000);
     CHECK(token(-1) == ~std::uint64_t{0});
 }
 
-// This is the documented limit: a plain id is a valid token.
-TEST_CASE("small ids that are passed as tokens all fall on one node") {
+TEST_CASE("no call takes a plain number as a token") {
+    STATIC_REQUIRE(calls_that_take<hash_token> == 9);
+    STATIC_REQUIRE(calls_that_take<decltype(key_token(17))> == 9);
+    STATIC_REQUIRE(calls_that_take<int> == 0);
+    STATIC_REQUIRE(calls_that_take<std::uint32_t> == 0);
+    STATIC_REQUIRE(calls_that_take<std::int64_t> == 0);
+    STATIC_REQUIRE(calls_that_take<std::uint64_t> == 0);
+    STATIC_REQUIRE(calls_that_take<std::size_t> == 0);
+    STATIC_REQUIRE(calls_that_take<std::atomic<std::uint64_t>> == 0);
+}
+
+// This is the documented limit: any number can be a uniform hash.
+TEST_CASE("small ids that are wrapped as tokens all fall on one node") {
     const hash_ring ring = hash_ring::make(four()).value();
-    for (std::uint64_t id = 1; id < 4'000; ++id) REQUIRE(ring.owner(id) == ring.owner(0));
+    for (std::uint64_t id = 1; id < 4'000; ++id)
+        REQUIRE(ring.owner(hash_token(id)) == ring.owner(hash_token(0)));
     check_even([&](std::uint32_t id) { return ring.owner_of_key(id); });
 }
 
@@ -184,7 +230,7 @@ TEST_CASE("each option of a ring works alone, and a bad one is named") {
         CHECK(ring.replicas_of_key("k").size() == std::min(options.copies, 4U));
         // When the owner fails, the next node of the list takes over.
         const auto list = ring.preference_list_of_key("k", 2);
-        auto rest = ring.nodes();
+        std::vector<node> rest = ring.nodes();
         std::erase(rest, ring.nodes()[list[0]]);
         const auto after = hash_ring::make(rest, options).value();
         CHECK(after.nodes()[after.owner_of_key("k")].name == ring.nodes()[list[1]].name);

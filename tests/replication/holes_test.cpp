@@ -15,6 +15,7 @@
 
 #include <coterie/core/clock.hpp>
 #include <coterie/placement/hash_ring.hpp>
+#include <coterie/placement/token.hpp>
 #include <coterie/quorum/consistency_level.hpp>
 #include <coterie/replication/last_writer_wins.hpp>
 #include <coterie/replication/replica.hpp>
@@ -154,8 +155,9 @@ TEST_CASE("what is held for a node that left the ring goes to who came for it",
     std::string key;
     for (int i = 0; key.empty(); ++i) {
         const std::string k = "k" + std::to_string(i);
-        const std::uint64_t token = s.token_of(k);
-        if (before[old_ring.replicas(token)[0]] == "a" && after[new_ring.replicas(token)[0]] == "e")
+        const placement::hash_token token(s.token_of(k));
+        if (old_ring.nodes()[old_ring.owner(token)].name == "a" &&
+            new_ring.nodes()[new_ring.owner(token)].name == "e")
             key = k;
     }
     s.view() = ring_view(old_ring);

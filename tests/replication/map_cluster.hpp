@@ -28,6 +28,7 @@
 #include <coterie/core/host_traits.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/placement/hash_ring.hpp>
+#include <coterie/placement/token.hpp>
 #include <coterie/replication/last_writer_wins.hpp>
 #include <coterie/replication/memory_store.hpp>
 #include <coterie/replication/replicated_map.hpp>
@@ -207,7 +208,7 @@ public:
     /// The nodes that should have a key, in order.
     [[nodiscard]] names replicas(const std::string& key) const {
         names all;
-        for (const auto n : view_.now().replicas(token_of(key)))
+        for (const auto n : view_.now().replicas(placement::hash_token(token_of(key))))
             all.push_back(view_.now().nodes()[n].name);
         return all;
     }

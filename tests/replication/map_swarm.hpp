@@ -31,6 +31,7 @@
 #include <coterie/core/random.hpp>
 #include <coterie/placement/hash_ring.hpp>
 #include <coterie/placement/node.hpp>
+#include <coterie/placement/token.hpp>
 #include <coterie/replication/basic_coordinator.hpp>
 #include <coterie/replication/replicated_map.hpp>
 #include <coterie/replication/ring_view.hpp>
@@ -299,9 +300,9 @@ private:
     }
     auto begin_write(request& q) {
         const replication::ring_view& view = views_[q.at->view];
-        const std::size_t most =
-            std::max(view.now().replicas(0).size(),
-                     view.next() != nullptr ? view.next()->replicas(0).size() : 0);
+        const std::size_t most = std::max(
+            view.now().replicas(placement::hash_token()).size(),
+            view.next() != nullptr ? view.next()->replicas(placement::hash_token()).size() : 0);
         const bool is_sloppy = !is_atomic(q.key) && chance(0.1);
         const bool is_durable = is_atomic(q.key) || chance(0.8);
         const replication::write_options how{

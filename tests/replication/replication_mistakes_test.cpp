@@ -36,6 +36,7 @@
 #include <coterie/core/host.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/placement/hash_ring.hpp>
+#include <coterie/placement/token.hpp>
 #include <coterie/quorum/consistency_level.hpp>
 #include <coterie/replication/detail/leaderless/store_mark.hpp>
 #include <coterie/replication/last_writer_wins.hpp>
@@ -656,7 +657,7 @@ private:
         for (std::uint64_t key = 0; key < plan_.keys && !has_failed(); ++key) {
             const auto& ring = views_.back().now();
             std::vector<bool> is_replica(setup_.nodes);
-            for (const auto i : ring.replicas(token_of(key)))
+            for (const auto i : ring.replicas(placement::hash_token(token_of(key))))
                 for (std::size_t n = 0; n < setup_.nodes; ++n)
                     if (ring.nodes()[i].name == names_[n]) is_replica[n] = true;
             std::optional<Value> first;

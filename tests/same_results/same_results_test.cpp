@@ -26,6 +26,7 @@
 #include <coterie/placement/maglev.hpp>
 #include <coterie/placement/node.hpp>
 #include <coterie/placement/rendezvous.hpp>
+#include <coterie/placement/token.hpp>
 #include <coterie/quorum/analysis.hpp>
 #include <coterie/quorum/answer_time.hpp>
 #include <coterie/quorum/at_least.hpp>
@@ -228,19 +229,21 @@ void add_placement(table& t) {
         nodes.push_back({.name = "node " + std::to_string(i),
                          .weight = i % 2 == 0 ? (i + .5) / 32 : .01 + uniform_real(random),
                          .zone = std::to_string(i % 5)});
+    const auto token = [&] { return hash_token(random()); };
+    const auto number = [](node_index n) { return std::uint64_t{n.sorted_position()}; };
     const auto ring = hash_ring::make(nodes, {.points = 32}).value();
     t.add_all("hash_ring", 10'000, [&] {
-        const auto list = ring.replicas(random());
-        return std::uint64_t{list[0]} << 40 | std::uint64_t{list[1]} << 20 | list[2];
+        const auto list = ring.replicas(token());
+        return number(list[0]) << 40 | number(list[1]) << 20 | number(list[2]);
     });
     bounded_loads loads(ring, 1.1);
-    t.add_all("bounded_loads", 10'000, [&] { return std::uint64_t{loads.add(random())}; });
+    t.add_all("bounded_loads", 10'000, [&] { return number(loads.add(token())); });
     const auto drawing = rendezvous::make(nodes).value();
-    t.add_all("rendezvous", 10'000, [&] { return std::uint64_t{drawing.owner(random())}; });
+    t.add_all("rendezvous", 10'000, [&] { return number(drawing.owner(token())); });
     const auto entries = maglev::make(nodes, 10'000).value();
-    t.add_all("maglev", 10'000, [&] { return std::uint64_t{entries.owner(random())}; });
+    t.add_all("maglev", 10'000, [&] { return number(entries.owner(token())); });
     t.add_all("jump_hash", 10'000,
-              [&] { return std::uint64_t{jump_hash(random(), 1'000'000'000)}; });
+              [&] { return std::uint64_t{jump_hash(token(), 1'000'000'000)}; });
 }
 
 }  // namespace

@@ -13,6 +13,7 @@
 #include <fmt/format.h>
 
 #include <coterie/placement/hash_ring.hpp>
+#include <coterie/placement/token.hpp>
 
 #include "kv/admin/cluster_view.hpp"
 #include "kv/admin/raft_view.hpp"
@@ -274,9 +275,12 @@ std::vector<double> shares(const std::vector<std::string>& names, unsigned copie
     const auto ring = coterie::placement::hash_ring::make(nodes, {.copies = copies});
     if (!ring.has_value()) return all;
     for (std::uint64_t hash = 0;;) {
-        const std::uint64_t end = ring->same_until(hash);
-        for (const auto node : ring->replicas(hash))
-            all[node] += static_cast<double>(end - hash) / 0x1p64;
+        const coterie::placement::hash_token token(hash);
+        const std::uint64_t end = ring->same_until(token);
+        for (const auto node : ring->replicas(token)) {
+            const auto place = std::ranges::find(names, ring->nodes()[node].name) - names.begin();
+            all[static_cast<std::size_t>(place)] += static_cast<double>(end - hash) / 0x1p64;
+        }
         if (end == ~std::uint64_t{0}) return all;
         hash = end + 1;
     }

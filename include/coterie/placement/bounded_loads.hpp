@@ -30,7 +30,7 @@ class bounded_loads {
 public:
     /// Limits each node to `factor` times its share by weight, rounded up. Requires: 1 < factor < 1,000,000.
     explicit bounded_loads(const hash_ring& ring, double factor = 1.25)
-        : ring_(&ring), factor_(factor), loads_(ring.nodes().size()) {
+        : ring_(&ring), factor_(factor), loads_(std::vector<std::uint64_t>(ring.nodes().size())) {
         COTERIE_ASSERT(factor > 1 && factor < 1e6);
         double all = 0;
         for (const node& n : ring.nodes()) all += n.weight;
@@ -43,7 +43,7 @@ public:
     node_index add_key(const Key& key) {
         return add(key_token(key));
     }
-    /// Does the same for a key with this hash, which must not be a std::hash: see token.hpp.
+    /// Does the same for a key with this hash.
     ///
     /// Complexity: passes 2/(factor - 1)^2 points on average, for a factor below 2.
     node_index add(hash_token hash) {
@@ -57,26 +57,26 @@ public:
     /// Takes one unit back. Requires: the node has one. The others keep their work, so one of them may then be above
     /// its share.
     void remove(node_index n) noexcept {
-        COTERIE_ASSERT(n < loads_.size() && loads_[n] > 0);
+        COTERIE_ASSERT(n.sorted_position() < loads_.size() && loads_[n] > 0);
         --loads_[n];
         --total_;
     }
 
     /// Returns the work of each node, in units.
-    [[nodiscard]] const std::vector<std::uint64_t>& loads() const noexcept { return loads_; }
+    [[nodiscard]] const node_table<std::uint64_t>& loads() const noexcept { return loads_; }
 
 private:
     // All shares together are more than the total, so one node is not full.
     [[nodiscard]] bool is_full(node_index n) const noexcept {
         return static_cast<double>(loads_[n]) >=
-               std::ceil(factor_ * shares_[n] * static_cast<double>(total_));
+               std::ceil(factor_ * shares_[n.sorted_position()] * static_cast<double>(total_));
     }
 
     const hash_ring* ring_;
     double factor_;
     std::uint64_t total_ = 0;
     std::vector<double> shares_;
-    std::vector<std::uint64_t> loads_;
+    node_table<std::uint64_t> loads_;
 };
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::placement

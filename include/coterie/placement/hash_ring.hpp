@@ -9,7 +9,7 @@
 //
 // Each node has points on a ring of all 64-bit numbers. A key belongs to the node of the first point at or after its
 // token, and its copies belong to the next nodes. When a node comes or goes, only its own copies move. The calls that
-// end in `_key` hash the key in the same way on every machine. The others take your hash as the token: see token.hpp.
+// end in `_key` hash the key in the same way on every machine. The others take a token: see token.hpp.
 //
 // Sources: Karger et al., "Consistent Hashing and Random Trees", STOC 1997; DeCandia et al., "Dynamo: Amazon's Highly Available
 // Key-value Store", SOSP 2007, section 4.2.
@@ -64,7 +64,7 @@ public:
                                                                   ring_options options = {});
 
     /// Returns the nodes, sorted by name.
-    [[nodiscard]] const std::vector<node>& nodes() const noexcept { return nodes_; }
+    [[nodiscard]] const node_table<node>& nodes() const noexcept { return nodes_; }
     /// Returns the number of points.
     [[nodiscard]] std::size_t points() const noexcept { return points_.size(); }
     /// Returns the options that the ring was made with.
@@ -88,7 +88,7 @@ public:
     }
 
     /// Returns the nodes that hold the copies of a key with this hash, the preferred one first. These are `copies`
-    /// nodes, or all. The hash must not be a std::hash: see token.hpp.
+    /// nodes, or all.
     ///
     /// Complexity: constant on average; it does not allocate.
     [[nodiscard]] std::span<const node_index> replicas(hash_token hash) const noexcept {
@@ -140,7 +140,7 @@ private:
         return {lists_.data() + arc * copies_, copies_};
     }
 
-    std::vector<node> nodes_;
+    node_table<node> nodes_;
     detail::topology where_;
     std::vector<point> points_;
     std::vector<node_index> lists_;  // copies_ a point
@@ -174,14 +174,14 @@ inline expected<hash_ring, placement_errc> hash_ring::make(std::vector<node> nod
 
 inline void hash_ring::add_points(const ring_options& options, std::size_t count) {
     points_.reserve(count);
-    for (node_index n = 0; n < nodes_.size(); ++n) {
+    for (std::uint32_t n = 0; n < nodes_.size(); ++n) {
         // The first points of a node stay when its weight grows. The smallest weight has one.
         const double wanted = coterie::detail::unfused(nodes_[n].weight * options.points) + 0.5;
         const auto many = std::max<std::uint64_t>(static_cast<std::uint64_t>(wanted), 1);
         std::uint64_t state = detail::hash_of_name(nodes_[n].name, options.seed);
         for (std::uint64_t i = 0; i < many; ++i) {
             state += 0x9E37'79B9'7F4A'7C15;
-            points_.push_back({coterie::detail::mix64(state), n});
+            points_.push_back({coterie::detail::mix64(state), node_index(n)});
         }
     }
     std::ranges::sort(points_);
@@ -211,13 +211,14 @@ inline std::vector<node_index> hash_ring::preference_list(hash_token hash,
                                                           std::size_t count) const {
     std::vector<node_index> order;
     if (count == 0) return order;
+    order.reserve(std::min(count, nodes_.size()));
     std::vector<bool> is_passed(nodes_.size());
     detail::list_watch list(where_, count);
     for (std::size_t i = arc_of(hash.value()); !list.is_known();
          i = i + 1 == points_.size() ? 0 : i + 1) {
         const node_index n = points_[i].owner;
-        if (is_passed[n]) continue;
-        is_passed[n] = true;
+        if (is_passed[n.sorted_position()]) continue;
+        is_passed[n.sorted_position()] = true;
         list.pass(n);
         order.push_back(n);
     }

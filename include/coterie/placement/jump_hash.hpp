@@ -15,12 +15,12 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::placement {
 
-/// Returns the bucket of a hash, below `buckets`. With one more bucket, a key stays or goes to the new one.
+/// Returns the bucket of a token, below `buckets`. With one more bucket, a key stays or goes to the new one.
 ///
 /// Requires: 0 < buckets < 2^31. Complexity: ln(buckets) steps on average.
-[[nodiscard]] constexpr std::uint32_t jump_hash(std::uint64_t hash,
-                                                std::uint32_t buckets) noexcept {
+[[nodiscard]] constexpr std::uint32_t jump_hash(hash_token token, std::uint32_t buckets) noexcept {
     COTERIE_ASSERT(buckets > 0 && buckets < std::uint32_t{1} << 31);
+    std::uint64_t hash = token.unspread();
     std::uint64_t bucket = 0;
     for (std::uint64_t next = 0; next < buckets;) {
         bucket = next;

@@ -38,7 +38,7 @@ public:
                                                                std::uint64_t seed = 0);
 
     /// Returns the nodes, sorted by name.
-    [[nodiscard]] const std::vector<node>& nodes() const noexcept { return nodes_; }
+    [[nodiscard]] const node_table<node>& nodes() const noexcept { return nodes_; }
     /// Returns the node of each entry.
     [[nodiscard]] const std::vector<node_index>& entries() const noexcept { return entries_; }
 
@@ -47,17 +47,17 @@ public:
     [[nodiscard]] node_index owner_of_key(const Key& key) const noexcept {
         return owner(key_token(key));
     }
-    /// Returns the node of a key with this hash, which must not be a std::hash: see token.hpp.
+    /// Returns the node of a key with this hash.
     [[nodiscard]] node_index owner(hash_token hash) const noexcept {
         return entries_[static_cast<std::size_t>(
             coterie::detail::multiply(hash.value(), entries_.size()).high)];
     }
 
 private:
-    explicit maglev(std::vector<node> nodes) : nodes_(std::move(nodes)) {}
+    explicit maglev(node_table<node> nodes) : nodes_(std::move(nodes)) {}
     void fill(std::uint32_t entries, std::uint64_t seed);
 
-    std::vector<node> nodes_;
+    node_table<node> nodes_;
     std::vector<node_index> entries_;
 };
 
@@ -87,7 +87,7 @@ inline expected<maglev, placement_errc> maglev::make(std::vector<node> nodes, st
 
 // The nodes take turns. Each takes the first entry that is free in an order of its own, which goes through all of them.
 inline void maglev::fill(std::uint32_t entries, std::uint64_t seed) {
-    constexpr node_index free = std::numeric_limits<node_index>::max();
+    constexpr node_index free(std::numeric_limits<std::uint32_t>::max());
     struct taker {
         std::size_t next, step;  // both below 2^31, so that their sum fits in 32 bits
         std::uint64_t weight;    // 2^52 or more for the heaviest
@@ -112,13 +112,13 @@ inline void maglev::fill(std::uint32_t entries, std::uint64_t seed) {
     }
     entries_.assign(entries, free);
     for (std::uint32_t taken = 0;;) {
-        for (node_index n = 0; n < nodes_.size(); ++n) {
+        for (std::uint32_t n = 0; n < nodes_.size(); ++n) {
             taker& t = takers[n];
             t.saved += t.weight;
             if (t.saved < turn) continue;
             t.saved -= turn;
             while (entries_[t.next] != free) t.next = (t.next + t.step) % entries;
-            entries_[t.next] = n;
+            entries_[t.next] = node_index(n);
             if (++taken == entries) return;
         }
     }

@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <limits>
 #include <span>
+#include <utility>
 #include <vector>
 
 #include <coterie/core/detail/printer.hpp>
@@ -24,8 +25,8 @@ struct moved_range {
     std::uint64_t first = 0;  ///< the least hash
     std::uint64_t last = 0;   ///< the greatest one
     /// Of the old ring: a node that has them, and gives them up if any node does.
-    node_index from = 0;
-    node_index to = 0;  ///< of the new ring: the node that gets them
+    node_index from{};
+    node_index to{};  ///< of the new ring: the node that gets them
 
     friend bool operator==(const moved_range&, const moved_range&) = default;
 };
@@ -39,20 +40,20 @@ struct moved_range {
 
 namespace detail {
 
-inline constexpr node_index no_node = std::numeric_limits<node_index>::max();
+inline constexpr node_index no_node(std::numeric_limits<std::uint32_t>::max());
 
 /// For each node its place among others, which are sorted as well, or no_node.
-inline std::vector<node_index> places_among(std::span<const node> nodes,
-                                            std::span<const node> others) {
+inline node_table<node_index> places_among(std::span<const node> nodes,
+                                           std::span<const node> others) {
     std::vector<node_index> places;
     places.reserve(nodes.size());
-    std::size_t at = 0;
+    std::uint32_t at = 0;
     for (const node& n : nodes) {
         while (at < others.size() && others[at].name < n.name) ++at;
         const bool is_there = at < others.size() && others[at].name == n.name;
-        places.push_back(is_there ? static_cast<node_index>(at) : no_node);
+        places.push_back(is_there ? node_index(at) : no_node);
     }
-    return places;
+    return node_table(std::move(places));
 }
 
 /// Joins ranges that touch and move between the same nodes.
@@ -71,7 +72,7 @@ inline void add_range(std::vector<moved_range>& ranges, std::size_t copies, cons
 }  // namespace detail
 
 inline std::vector<moved_range> moved(const hash_ring& from, const hash_ring& to) {
-    const std::vector<node_index> place = detail::places_among(from.nodes_, to.nodes_);
+    const node_table<node_index> place = detail::places_among(from.nodes_, to.nodes_);
     std::vector<moved_range> ranges;
     std::vector<node_index> old;  // in the new ring
     std::size_t a = 0, b = 0;

@@ -4,10 +4,13 @@
 // The nodes that hold keys, and errors, for the other headers of placement/.
 
 #include <algorithm>
+#include <compare>
+#include <cstddef>
 #include <cstdint>
 #include <limits>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include <coterie/core/detail/printer.hpp>
@@ -29,8 +32,65 @@ struct node {
     friend bool operator==(const node&, const node&) = default;
 };
 
-/// The position of a node in `nodes()`, which are sorted by name.
-using node_index = std::uint32_t;
+/// Names a node of one ring or table: `ring.nodes()[index]`. A regular type, which sorts as the names do.
+///
+/// It is no number, because `nodes()` is sorted by name, and any other list may have another order.
+class node_index {
+public:
+    constexpr node_index() = default;
+    /// Names the node at this position in `nodes()`.
+    constexpr explicit node_index(std::uint32_t sorted_position) noexcept
+        : sorted_position_(sorted_position) {}
+
+    /// Returns the position in `nodes()`. Use it for a table that you have filled in the order of `nodes()`.
+    [[nodiscard]] constexpr std::uint32_t sorted_position() const noexcept {
+        return sorted_position_;
+    }
+
+    friend constexpr auto operator<=>(node_index, node_index) noexcept = default;
+
+private:
+    std::uint32_t sorted_position_ = 0;
+};
+
+/// A value for each node, in the order of their names. Unlike a vector, it takes a `node_index`.
+template <class T>
+class node_table {
+public:
+    using value_type = T;
+    using const_iterator = typename std::vector<T>::const_iterator;
+
+    node_table() = default;
+    /// Takes values that are in the order of `nodes()`.
+    explicit node_table(std::vector<T> values) noexcept : values_(std::move(values)) {}
+
+    /// Returns the value of a node. Requires: the index is of the same ring or table.
+    [[nodiscard]] const T& operator[](node_index n) const noexcept {
+        return values_[n.sorted_position()];
+    }
+    /// \copydoc operator[]
+    [[nodiscard]] T& operator[](node_index n) noexcept { return values_[n.sorted_position()]; }
+    /// Returns the value at a position. Requires: sorted_position < size().
+    [[nodiscard]] const T& operator[](std::size_t sorted_position) const noexcept {
+        return values_[sorted_position];
+    }
+
+    /// Returns the number of nodes.
+    [[nodiscard]] std::size_t size() const noexcept { return values_.size(); }
+    [[nodiscard]] bool empty() const noexcept { return values_.empty(); }
+    [[nodiscard]] const_iterator begin() const noexcept { return values_.begin(); }
+    [[nodiscard]] const_iterator end() const noexcept { return values_.end(); }
+
+    /// Returns the values as a vector, whose copy can become the nodes of another ring.
+    operator const std::vector<T>&() const noexcept {  // NOLINT(google-explicit-constructor)
+        return values_;
+    }
+
+    friend bool operator==(const node_table&, const node_table&) = default;
+
+private:
+    std::vector<T> values_;
+};
 
 /// Why a ring or a table could not be made.
 enum class placement_errc : std::uint8_t {
@@ -71,9 +131,9 @@ constexpr std::uint64_t hash_of_name(std::string_view name, std::uint64_t seed) 
 }
 
 /// The nodes by name.
-[[nodiscard]] inline expected<std::vector<node>, placement_errc> sorted(std::vector<node> nodes) {
+[[nodiscard]] inline expected<node_table<node>, placement_errc> sorted(std::vector<node> nodes) {
     if (nodes.empty()) return unexpected(placement_errc::no_nodes);
-    if (nodes.size() > std::numeric_limits<node_index>::max())
+    if (nodes.size() > std::numeric_limits<std::uint32_t>::max())
         return unexpected(placement_errc::too_large);
     std::ranges::sort(nodes, {}, &node::name);
     if (nodes.front().name.empty()) return unexpected(placement_errc::invalid_name);
@@ -88,7 +148,7 @@ constexpr std::uint64_t hash_of_name(std::string_view name, std::uint64_t seed) 
         most = std::max(most, n.weight);
     }
     if (!(most <= 1e6 * least)) return unexpected(placement_errc::invalid_weight);
-    return nodes;
+    return node_table(std::move(nodes));
 }
 
 }  // namespace detail
@@ -102,5 +162,21 @@ struct coterie::detail::printer<coterie::placement::node> {
         if (!x.zone.empty()) out(", zone ", x.zone);
         if (!x.rack.empty()) out(", rack ", x.rack);
         out(")");
+    }
+};
+
+template <>
+struct coterie::detail::printer<coterie::placement::node_index> {
+    static void write(auto& out, placement::node_index x) { out(x.sorted_position()); }
+};
+
+template <class T>
+struct coterie::detail::printer<coterie::placement::node_table<T>>
+    : printed_as_range<printed_shape::list> {};
+
+template <>
+struct std::hash<coterie::placement::node_index> {
+    constexpr std::size_t operator()(coterie::placement::node_index x) const noexcept {
+        return x.sorted_position();
     }
 };

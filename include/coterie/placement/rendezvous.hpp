@@ -48,7 +48,7 @@ public:
     }
 
     /// Returns the nodes, sorted by name.
-    [[nodiscard]] const std::vector<node>& nodes() const noexcept { return nodes_; }
+    [[nodiscard]] const node_table<node>& nodes() const noexcept { return nodes_; }
 
     /// Returns the node of a key: a string, bytes or an integer.
     template <placement_key Key>
@@ -65,24 +65,25 @@ public:
     /// Returns the node that holds a key with this hash.
     ///
     /// Complexity: linear in the nodes; it does not allocate.
-    [[nodiscard]] node_index owner(std::uint64_t hash) const noexcept {
-        node_index best = 0;
+    [[nodiscard]] node_index owner(hash_token hash) const noexcept {
+        std::uint32_t best = 0;
         double least = draw(hash, 0);
-        for (node_index n = 1; n < nodes_.size(); ++n)
+        for (std::uint32_t n = 1; n < nodes_.size(); ++n)
             if (const double drawn = draw(hash, n); drawn < least) {
                 least = drawn;
                 best = n;
             }
-        return best;
+        return node_index(best);
     }
     /// Returns the first `count` nodes for a key with this hash.
     ///
     /// Complexity: n ln(n) for n nodes.
-    [[nodiscard]] std::vector<node_index> preference_list(std::uint64_t hash,
+    [[nodiscard]] std::vector<node_index> preference_list(hash_token hash,
                                                           std::size_t count) const {
         std::vector<std::pair<double, node_index>> drawn;
         drawn.reserve(nodes_.size());
-        for (node_index n = 0; n < nodes_.size(); ++n) drawn.emplace_back(draw(hash, n), n);
+        for (std::uint32_t n = 0; n < nodes_.size(); ++n)
+            drawn.emplace_back(draw(hash, n), node_index(n));
         std::sort(drawn.begin(), drawn.end());
         std::vector<node_index> order;
         order.reserve(drawn.size());
@@ -91,16 +92,16 @@ public:
     }
 
 private:
-    explicit rendezvous(std::vector<node> nodes) : nodes_(std::move(nodes)), where_(nodes_) {}
+    explicit rendezvous(node_table<node> nodes) : nodes_(std::move(nodes)), where_(nodes_) {}
 
     // The time until an event that comes `weight` times in a while: the first of several comes from one by its weight.
-    [[nodiscard]] double draw(std::uint64_t hash, node_index n) const noexcept {
-        const std::uint64_t drawn = coterie::detail::mix64(hash ^ hashes_[n]);
+    [[nodiscard]] double draw(hash_token token, std::uint32_t n) const noexcept {
+        const std::uint64_t drawn = coterie::detail::mix64(token.unspread() ^ hashes_[n]);
         const double share = (static_cast<double>(drawn >> 11) + 0.5) * 0x1p-53;
         return -coterie::detail::natural_log(share) / nodes_[n].weight;
     }
 
-    std::vector<node> nodes_;
+    node_table<node> nodes_;
     detail::topology where_;
     std::vector<std::uint64_t> hashes_;
 };

@@ -22,6 +22,7 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/placement/hash_ring.hpp>
 #include <coterie/placement/node.hpp>
+#include <coterie/placement/token.hpp>
 #include <coterie/replication/ring_view.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::replication {
@@ -302,7 +303,8 @@ inline void held_ranges::add(held_range r) {
 /// Whether a write that is on just as many of the present replicas as it must may be on too few of the next ones.
 inline bool held_ranges::will_lack_writes(const ring_view& view, std::uint64_t token) const {
     if (view.next() == nullptr) return false;
-    const auto now = view.now().replicas(token), next = view.next()->replicas(token);
+    const placement::hash_token place(token);
+    const auto now = view.now().replicas(place), next = view.next()->replicas(place);
     std::size_t staying = 0;
     bool is_staying = false;
     for (const placement::node_index n : next)
@@ -329,10 +331,11 @@ inline void held_ranges::set_view(const ring_view& view) {
     next_ = next_peer_ = 0;
     constexpr std::uint64_t end = std::numeric_limits<std::uint64_t>::max();
     for (std::uint64_t first = 0;;) {
-        held_range r{.first = first, .last = view.now().same_until(first)};
-        if (view.next() != nullptr) r.last = std::min(r.last, view.next()->same_until(first));
+        const placement::hash_token token(first);
+        held_range r{.first = first, .last = view.now().same_until(token)};
+        if (view.next() != nullptr) r.last = std::min(r.last, view.next()->same_until(token));
         bool is_ours = false;
-        for (const placement::node_index n : view.now().replicas(first)) {
+        for (const placement::node_index n : view.now().replicas(token)) {
             const std::string& name = view.now().nodes()[n].name;
             if (name == self_)
                 is_ours = true;
@@ -340,7 +343,7 @@ inline void held_ranges::set_view(const ring_view& view) {
                 r.peers.push_back({.name = name});
         }
         if (!is_ours && view.next() != nullptr) {
-            for (const placement::node_index n : view.next()->replicas(first))
+            for (const placement::node_index n : view.next()->replicas(token))
                 r.is_new = r.is_new || view.next()->nodes()[n].name == self_;
         }
         std::ranges::sort(r.peers, {}, &range_peer::name);

@@ -21,6 +21,7 @@
 #include <coterie/core/hosted.hpp>
 #include <coterie/placement/hash_ring.hpp>
 #include <coterie/placement/node.hpp>
+#include <coterie/placement/token.hpp>
 
 #include "kv/engines/clock_watch.hpp"
 #include "kv/engines/dynamo/engine_dynamo.hpp"
@@ -129,7 +130,7 @@ void key_listing::on_response(const std::string& from, const listing_note& respo
 /// Returns the number of a token's replicas that have sent a page.
 unsigned key_listing::pages_of(const scan_step& s, std::uint64_t token) const {
     return static_cast<unsigned>(std::ranges::count_if(
-        ring_.replicas(token),
+        ring_.replicas(coterie::placement::hash_token(token)),
         [&](coterie::placement::node_index n) { return s.pages.contains(ring_.nodes()[n].name); }));
 }
 
@@ -142,7 +143,7 @@ void key_listing::try_to_merge(std::uint64_t number) {
     std::optional<std::uint64_t> covered;
     for (std::uint64_t token = s.first; covered != shortest && pages_of(s, token) >= r_;
          token = *covered + 1)
-        covered = std::min(shortest, ring_.same_until(token));
+        covered = std::min(shortest, ring_.same_until(coterie::placement::hash_token(token)));
     if (covered != shortest && !s.asked.empty()) return;
     if (!covered.has_value())
         return fail(number, "too few replicas of the next keys respond or are complete");

@@ -51,8 +51,9 @@ public:
 
     void pass(node_index n) {
         ++time_;
-        const std::uint32_t rack = where_->rack_of[n], zone = where_->zone_of[n];
-        nodes_[rack].see(n, time_, copies_);
+        const std::uint32_t position = n.sorted_position();
+        const std::uint32_t rack = where_->rack_of[position], zone = where_->zone_of[position];
+        nodes_[rack].see(position, time_, copies_);
         racks_[zone].see(rack, time_, copies_);
         zones_.see(zone, time_, copies_);
     }
@@ -63,12 +64,12 @@ public:
         // The usual cases: each copy in another zone; or one zone, and each in another rack, or all in one.
         if (zones_.size() == copies_) {
             for (const auto& zone : zones_)
-                list_.push_back(nodes_[racks_[zone.what].front()].front());
+                list_.emplace_back(nodes_[racks_[zone.what].front()].front());
         } else if (zones_.size() == 1 && racks_[zones_.front()].size() == copies_) {
             for (const auto& rack : racks_[zones_.front()])
-                list_.push_back(nodes_[rack.what].front());
+                list_.emplace_back(nodes_[rack.what].front());
         } else if (zones_.size() == 1 && racks_[zones_.front()].size() == 1) {
-            for (const auto& n : nodes_[racks_[zones_.front()].front()]) list_.push_back(n.what);
+            for (const auto& n : nodes_[racks_[zones_.front()].front()]) list_.emplace_back(n.what);
         } else {
             spread_all();
         }
@@ -97,7 +98,7 @@ private:
             for (std::size_t i = begin; i < ranks_.size(); ++i) ranks_[i].in_zone = i - begin;
         }
         std::ranges::sort(ranks_);
-        for (std::size_t i = 0; i < copies_; ++i) list_.push_back(ranks_[i].n);
+        for (std::size_t i = 0; i < copies_; ++i) list_.emplace_back(ranks_[i].n);
     }
 
     const topology* where_;

@@ -22,9 +22,9 @@ struct topology {
 
     topology() = default;
     explicit topology(std::span<const node> nodes) : zone_of(nodes.size()), rack_of(nodes.size()) {
-        std::vector<node_index> order(nodes.size());
-        for (node_index i = 0; i < nodes.size(); ++i) order[i] = i;
-        std::ranges::sort(order, [nodes](node_index a, node_index b) {
+        std::vector<std::uint32_t> order(nodes.size());
+        for (std::uint32_t i = 0; i < nodes.size(); ++i) order[i] = i;
+        std::ranges::sort(order, [nodes](std::uint32_t a, std::uint32_t b) {
             return std::pair(std::string_view(nodes[a].zone), std::string_view(nodes[a].rack)) <
                    std::pair(std::string_view(nodes[b].zone), std::string_view(nodes[b].rack));
         });
@@ -51,7 +51,7 @@ struct rank {
     std::uint64_t in_zone = 0;  // how many of its zone come before it
     std::uint64_t in_rack = 0;
     std::uint64_t in_order = 0;
-    node_index n = 0;
+    std::uint32_t n = 0;  // the position in nodes()
 
     friend auto operator<=>(const rank&, const rank&) = default;
 };
@@ -67,14 +67,16 @@ inline std::vector<node_index> spread(std::span<const node_index> order, std::si
     std::vector<rank> ranks;
     ranks.reserve(order.size());
     for (const node_index n : order)
-        ranks.push_back({.in_rack = of_rack[where.rack_of[n]]++, .in_order = ranks.size(), .n = n});
+        ranks.push_back({.in_rack = of_rack[where.rack_of[n.sorted_position()]]++,
+                         .in_order = ranks.size(),
+                         .n = n.sorted_position()});
     std::ranges::sort(ranks);
     for (rank& r : ranks) r.in_zone = of_zone[where.zone_of[r.n]]++;
     std::ranges::sort(ranks);
     ranks.resize(std::min(count, ranks.size()));
     std::vector<node_index> list;
     list.reserve(ranks.size());
-    for (const rank& r : ranks) list.push_back(r.n);
+    for (const rank& r : ranks) list.emplace_back(r.n);
     return list;
 }
 
@@ -92,7 +94,8 @@ public:
 
     /// The next node in the order.
     void pass(node_index n) {
-        const std::uint32_t rack = where_->rack_of[n], zone = where_->zone_of[n];
+        const std::uint32_t rack = where_->rack_of[n.sorted_position()],
+                            zone = where_->zone_of[n.sorted_position()];
         parts& racks = zones_[zone];
         const bool was_known = racks.is_known(count_, where_->racks_in[zone]);
         all_.seen += racks.seen == 0 ? 1U : 0U;

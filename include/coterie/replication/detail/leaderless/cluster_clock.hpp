@@ -184,7 +184,7 @@ inline void cluster_clock::set_view(const std::string& self, const ring_view& vi
     peers_ = std::move(peers);
     ring_ = view.number();
     has_one_owner_ = view.now().nodes().size() == 1;
-    is_only_owner_ = has_one_owner_ && view.now().nodes().front().name == self;
+    is_only_owner_ = has_one_owner_ && view.now().nodes()[0].name == self;
     if (is_alone()) known_.reset();
 }
 

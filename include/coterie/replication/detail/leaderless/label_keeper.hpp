@@ -28,6 +28,7 @@
 #include <coterie/core/expected.hpp>
 #include <coterie/placement/hash_ring.hpp>
 #include <coterie/placement/node.hpp>
+#include <coterie/placement/token.hpp>
 #include <coterie/replication/detail/leaderless/cluster_clock.hpp>
 #include <coterie/replication/held_ranges.hpp>
 #include <coterie/replication/ring_view.hpp>
@@ -310,7 +311,7 @@ inline auto label_keeper::repaired_in_ring(const replica_facts& replica) const -
     std::uint64_t token = 0;
     do {
         times.clear();
-        for (const placement::node_index n : ring.replicas(token)) {
+        for (const placement::node_index n : ring.replicas(placement::hash_token(token))) {
             const std::string& name = ring.nodes()[n].name;
             if (name == replica.name)
                 times.push_back(report(replica.ranges).repaired);
@@ -319,7 +320,7 @@ inline auto label_keeper::repaired_in_ring(const replica_facts& replica) const -
         }
         std::ranges::sort(times);
         if (!times.empty()) earliest = std::min(earliest, times[(times.size() - 1) / 2]);
-        token = ring.same_until(token) + 1;
+        token = ring.same_until(placement::hash_token(token)) + 1;
     } while (token != 0);
     return earliest;
 }

@@ -16,6 +16,7 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/placement/hash_ring.hpp>
 #include <coterie/placement/node.hpp>
+#include <coterie/placement/token.hpp>
 #include <coterie/replication/held_ranges.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
@@ -24,12 +25,12 @@ namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 std::vector<std::string> missing_for_quorum(const placement::hash_ring& ring, const auto& counts) {
     std::uint64_t token = 0;
     do {
-        const auto replicas = ring.replicas(token);
+        const auto replicas = ring.replicas(placement::hash_token(token));
         std::vector<std::string> missing;
         for (const placement::node_index n : replicas)
             if (!counts(ring.nodes()[n].name)) missing.push_back(ring.nodes()[n].name);
         if (!missing.empty() && 2 * missing.size() >= replicas.size()) return missing;
-        token = ring.same_until(token) + 1;
+        token = ring.same_until(placement::hash_token(token)) + 1;
     } while (token != 0);
     return {};
 }

@@ -11,6 +11,7 @@
 
 #include <coterie/core/hash_key.hpp>
 #include <coterie/placement/node.hpp>
+#include <coterie/placement/token.hpp>
 #include <coterie/replication/ring_view.hpp>
 #include <coterie/replication/store_operation.hpp>
 
@@ -24,9 +25,9 @@ public:
         : number_(view.number()), settled_(view.settled()) {
         std::uint64_t ranges = 0;
         for (std::uint64_t first = 0;;) {
-            const std::uint64_t last = view.now().same_until(first);
+            const std::uint64_t last = view.now().same_until(placement::hash_token(first));
             // A sum does not depend on the order in which the nodes were listed.
-            for (const placement::node_index n : view.now().replicas(first))
+            for (const placement::node_index n : view.now().replicas(placement::hash_token(first)))
                 ranges += hash_of(secret, last, view.now().nodes()[n].name);
             first = last + 1;
             if (first == 0) break;

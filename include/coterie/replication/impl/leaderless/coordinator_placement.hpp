@@ -20,6 +20,7 @@
 #include <coterie/core/detail/checked.hpp>
 #include <coterie/placement/hash_ring.hpp>
 #include <coterie/placement/node.hpp>
+#include <coterie/placement/token.hpp>
 #include <coterie/replication/basic_coordinator.hpp>
 #include <coterie/replication/clock.hpp>
 #include <coterie/replication/detail/leaderless/cluster_clock.hpp>
@@ -126,11 +127,12 @@ void basic_coordinator<Key, Value>::locate(request& q) {
     q.now = q.next = q.reserved = q.asked = q.tried = q.holders = q.behind = q.stood_in_for = {};
     q.candidates.clear();
     q.has_candidates = false;
-    for (const placement::node_index n : view_.now().replicas(q.token))
-        q.now.insert(add_node(q, now_peers_[n]));
+    const placement::hash_token token(q.token);
+    for (const placement::node_index n : view_.now().replicas(token))
+        q.now.insert(add_node(q, now_peers_[n.sorted_position()]));
     if (view_.next() == nullptr) return;
-    for (const placement::node_index n : view_.next()->replicas(q.token)) {
-        const std::uint32_t node = next_peers_[n];
+    for (const placement::node_index n : view_.next()->replicas(token)) {
+        const std::uint32_t node = next_peers_[n.sorted_position()];
         const auto end = q.nodes.begin() + q.size;
         const auto known = std::find(q.nodes.begin(), end, node);
         q.next.insert(known == end ? add_node(q, node)
@@ -156,8 +158,9 @@ template <class Key, replicated_value Value>
 void basic_coordinator<Key, Value>::find_candidates(request& q) {
     q.has_candidates = true;
     const std::size_t most = q.size + max_slots / 3;
-    for (const placement::node_index n : view_.now().preference_list(q.token, most)) {
-        const std::uint32_t node = now_peers_[n];
+    for (const placement::node_index n :
+         view_.now().preference_list(placement::hash_token(q.token), most)) {
+        const std::uint32_t node = now_peers_[n.sorted_position()];
         const auto end = q.nodes.begin() + q.size;
         if (peers_[node].is_reachable && std::find(q.nodes.begin(), end, node) == end)
             q.candidates.push_back(node);

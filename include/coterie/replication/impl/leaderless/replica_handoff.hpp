@@ -17,6 +17,7 @@
 #include <coterie/core/wire.hpp>
 #include <coterie/placement/hash_ring.hpp>
 #include <coterie/placement/node.hpp>
+#include <coterie/placement/token.hpp>
 #include <coterie/replication/basic_replica.hpp>
 #include <coterie/replication/detail/leaderless/blocked_tokens.hpp>
 #include <coterie/replication/detail/leaderless/payload.hpp>
@@ -38,9 +39,9 @@ bool basic_replica<Key, Value>::is_ours(std::uint64_t token) const {
 template <class Key, replicated_value Value>
 bool basic_replica<Key, Value>::is_replica(const std::string& node, std::uint64_t token) const {
     const auto has = [&](const placement::hash_ring& ring) {
-        return std::ranges::any_of(ring.replicas(token), [&](placement::node_index n) {
-            return ring.nodes()[n].name == node;
-        });
+        return std::ranges::any_of(
+            ring.replicas(placement::hash_token(token)),
+            [&](placement::node_index n) { return ring.nodes()[n].name == node; });
     };
     return has(view_.now()) || (view_.next() != nullptr && has(*view_.next()));
 }
@@ -130,11 +131,12 @@ void basic_replica<Key, Value>::hand_over(const stored_entry<Key, Value>& e, ste
     if (hints_.is_wanted(key)) return;
     const std::size_t bytes = encode(e.key).size() + encode(e.value).size();
     // All get it or none: when the others have it, it is forgotten.
-    std::size_t nodes = view_.now().replicas(e.token).size();
-    if (view_.next() != nullptr) nodes += view_.next()->replicas(e.token).size();
+    const placement::hash_token token(e.token);
+    std::size_t nodes = view_.now().replicas(token).size();
+    if (view_.next() != nullptr) nodes += view_.next()->replicas(token).size();
     if (hints_.bytes() + nodes * bytes > options_.max_hint_bytes) return;
     const auto to_all = [&](const placement::hash_ring& ring) {
-        for (const placement::node_index n : ring.replicas(e.token))
+        for (const placement::node_index n : ring.replicas(token))
             (void)hints_.add(ring.nodes()[n].name, key, {bytes, true}, options_.max_hint_bytes,
                              now);
     };

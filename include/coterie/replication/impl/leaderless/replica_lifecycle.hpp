@@ -17,6 +17,7 @@
 #include <coterie/core/detail/checked.hpp>
 #include <coterie/placement/hash_ring.hpp>
 #include <coterie/placement/node.hpp>
+#include <coterie/placement/token.hpp>
 #include <coterie/replication/basic_replica.hpp>
 #include <coterie/replication/clock.hpp>
 #include <coterie/replication/detail/leaderless/blocked_tokens.hpp>
@@ -159,7 +160,7 @@ std::string basic_replica<Key, Value>::hand_off_all(const auto& is_reachable, st
     const auto redirect = [&](const std::string& node, const auto& key) {
         if (is_reachable(node) || is_ours(key.first)) return false;
         bool is_redirected = false;
-        for (const placement::node_index n : ring.replicas(key.first)) {
+        for (const placement::node_index n : ring.replicas(placement::hash_token(key.first))) {
             const std::string& name = ring.nodes()[n].name;
             if (is_reachable(name))
                 is_redirected |= hints_.add(name, key, {}, options_.max_hint_bytes, now);

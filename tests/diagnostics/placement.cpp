@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: BSL-1.0
+
+// A plain number is no token.
+
+#include <cstdint>
+#include <functional>
+
+#include <coterie/placement/hash_ring.hpp>
+#include <coterie/placement/jump_hash.hpp>
+#include <coterie/placement/node.hpp>
+
+using namespace coterie;
+
+// clang-format off
+placement::node_index owner_of_user(const placement::hash_ring& ring, std::int64_t user) {
+#if COTERIE_MUST_FAIL
+    (void)ring.owner(user);  // error: pass a key to the call that ends in _key
+    (void)ring.replicas(std::hash<std::int64_t>()(user));  // error: pass a key to the call that ends in _key
+    (void)placement::jump_hash(user, 12);  // error: pass a key to the call that ends in _key
+#endif
+    (void)placement::jump_hash_of_key(user, 12);
+    return ring.owner_of_key(user);
+}
+// clang-format on
