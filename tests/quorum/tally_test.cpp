@@ -6,7 +6,6 @@
 #include <random>
 #include <vector>
 
-#include <coterie/quorum/consistency_level.hpp>
 #include <coterie/quorum/expression.hpp>
 #include <coterie/quorum/node_set.hpp>
 #include <coterie/quorum/parse.hpp>
@@ -83,7 +82,7 @@ TEST_CASE("the verdict is the earliest that can be known, whatever the rule") {
     std::mt19937_64 random(coterie::test::seed());
     for (int round = 0; round < 2000; ++round) {
         const node_set asked(random() % 256);
-        const node_set known = asked | node_set(random() % 256);
+        const node_set known(random() % 256);
         std::vector<node_weight> weights;
         weights.reserve(known.size());
         for (const unsigned node : known)
@@ -182,21 +181,24 @@ TEST_CASE("a tally over nodes that count from one survives any one failure") {
     }
 }
 
-TEST_CASE("a tally refuses to ask a node that its rule does not know") {
-    const auto is_refused = [](const auto& rule, node_set asked) {
-        return coterie::test::broken_precondition([&] { return tally(rule, asked); })
-            .ends_with("expected only nodes of the rule\"");
+TEST_CASE("a tally refuses to ask a node that its expression has no name for") {
+    const auto is_refused = [](const auto& rule) {
+        return coterie::test::broken_precondition(
+                   [&] { return tally(rule, node_set::of({1, 2, 3})); })
+            .ends_with("see over\"");
     };
-    const auto check = [&](const auto& from_zero) {
-        CHECK(is_refused(from_zero, node_set::of({1, 2, 3})));
-        CHECK(is_refused(rule_ref(from_zero), node_set::of({1, 2, 3})));
-        CHECK(tally(from_zero, node_set::of({1, 2})).state() == verdict::possible);
-    };
-    check(majority_of(node_set::below(3)));
-    check(weight_of(2, {{.node = 0}, {.node = 1}, {.node = 2}}));
-    check(both_of{count_of{1, node_set::of({0, 1})}, count_of{1, node_set::of({2})}});
-    check(level_rule::numbered_from_zero({3}, {}).value());
-    check(parse("majority(n1, n2, n3)").value());
+    const expression named = parse("majority(n1, n2, n3)").value();
+    CHECK(is_refused(named));
+    CHECK(is_refused(rule_ref(named)));
+    CHECK(is_refused(both_of{named, rule_ref(named)}));
+    CHECK(tally(named, node_set::of({1, 2})).state() == verdict::possible);
+}
+
+TEST_CASE("a tally may ask nodes without a vote") {
+    tally votes(majority_of(node_set::of({1, 2, 3})), node_set::of({1, 2, 3, 9}));
+    CHECK(votes.answered(9) == verdict::possible);
+    CHECK(votes.answered(1) == verdict::possible);
+    CHECK(votes.answered(3) == verdict::reached);
 }
 
 TEST_CASE("an expression over the caller's list counts the positions in that list") {

@@ -137,7 +137,7 @@ public:
         COTERIE_ASSERT(datacenter < size_);
         return sites_[datacenter].nodes;
     }
-    /// Returns the nodes that a tally may ask: all replicas.
+    /// Returns the nodes of the rule: all replicas.
     [[nodiscard]] constexpr node_set known_nodes() const noexcept { return nodes(); }
     /// Returns how many answers are needed from one data centre. Requires: datacenter < datacenters().
     [[nodiscard]] constexpr unsigned needed(std::size_t datacenter) const {

@@ -133,6 +133,8 @@ public:
     }
     /// Returns the same for any number of nodes: node i is bit i % 64 of word i / 64.
     [[nodiscard]] constexpr bool is_quorum(std::span<const std::uint64_t> words) const;
+    /// Makes a tally refuse other nodes than `known_nodes()`.
+    static constexpr bool numbers_its_nodes = true;
     /// Returns the nodes that a tally may ask: the positions in `names()`. `over` gives them your own order.
     [[nodiscard]] COTERIE_DETAIL_CONSTEXPR node_set known_nodes() const {
         return node_set::below(std::min(node_count(), node_set::max_nodes));

@@ -11,9 +11,6 @@
 // A rule says which sets of nodes are quorums. It is any type with a monotone `is_quorum(node_set)`. This header has
 // rules that count nodes, add weights, or ask for two quorums at once, as while members change (Ongaro, "Consensus:
 // Bridging Theory and Practice", 2014, section 4.3). Consistency levels and expressions are rules too.
-//
-// A rule may also have `known_nodes()`, as all of these have. A tally then refuses to ask any other node, because its
-// caller numbers the nodes in another way than the rule.
 
 #include <array>
 #include <concepts>
@@ -41,6 +38,11 @@ concept knows_its_nodes = requires(const Rule& rule) {
     { rule.known_nodes() } -> std::same_as<node_set>;
 };
 
+/// A rule whose numbers its caller has not chosen. A node that it lacks then shows that the two count differently.
+/// With any other rule, that is only a node without a vote.
+template <class Rule>
+concept numbers_its_nodes = Rule::numbers_its_nodes;
+
 }  // namespace detail
 
 /// A rule: any `needed` of `nodes` are a quorum.
@@ -52,7 +54,7 @@ struct count_of {
     [[nodiscard]] constexpr bool is_quorum(node_set s) const noexcept {
         return (s & nodes).size() >= needed;
     }
-    /// Returns the nodes that a tally may ask.
+    /// Returns the nodes of the rule.
     [[nodiscard]] constexpr node_set known_nodes() const noexcept { return nodes; }
 
     friend constexpr bool operator==(const count_of&, const count_of&) noexcept = default;
@@ -94,7 +96,7 @@ public:
         for (const unsigned node : s) sum += weights_[node];
         return sum >= needed_;
     }
-    /// Returns the nodes that a tally may ask.
+    /// Returns the nodes of the rule.
     [[nodiscard]] constexpr node_set known_nodes() const noexcept { return nodes_; }
 
 private:
@@ -109,11 +111,14 @@ private:
 template <quorum_rule Rule>
 class rule_ref {
 public:
+    /// Whether the numbers of the nodes are the rule's own.
+    static constexpr bool numbers_its_nodes = detail::numbers_its_nodes<Rule>;
+
     constexpr explicit rule_ref(const Rule& rule) noexcept : rule_(&rule) {}
 
     /// Returns whether these nodes are a quorum.
     [[nodiscard]] constexpr bool is_quorum(node_set s) const { return rule_->is_quorum(s); }
-    /// Returns the nodes that a tally may ask.
+    /// Returns the nodes of the rule.
     [[nodiscard]] constexpr node_set known_nodes() const
         requires detail::knows_its_nodes<Rule>
     {
@@ -129,6 +134,10 @@ private:
 /// Use it for the old and the new members while members change.
 template <quorum_rule First, quorum_rule Second>
 struct both_of {
+    /// Whether the numbers of the nodes are the rules' own.
+    static constexpr bool numbers_its_nodes =
+        detail::numbers_its_nodes<First> && detail::numbers_its_nodes<Second>;
+
     First first;
     Second second;
 
@@ -136,7 +145,7 @@ struct both_of {
     [[nodiscard]] constexpr bool is_quorum(node_set s) const {
         return first.is_quorum(s) && second.is_quorum(s);
     }
-    /// Returns the nodes that a tally may ask: those of either rule.
+    /// Returns the nodes of either rule.
     [[nodiscard]] constexpr node_set known_nodes() const
         requires detail::knows_its_nodes<First> && detail::knows_its_nodes<Second>
     {
@@ -176,11 +185,11 @@ class tally {
 public:
     /// Begins to count for a request that was sent to the nodes `asked`. An empty quorum is reached at once.
     ///
-    /// Requires: the rule knows each of these nodes. It may know more.
+    /// Requires: if the rule is an expression, it has a name for each of these nodes.
     constexpr tally(Rule rule, node_set asked) : rule_(rule), asked_(asked), pending_(asked) {
-        if constexpr (detail::knows_its_nodes<Rule>)
+        if constexpr (detail::numbers_its_nodes<Rule>)
             COTERIE_ASSERT(asked.is_subset_of(rule_.known_nodes()) &&
-                           "asked: expected only nodes of the rule");
+                           "asked: expected positions in the names of the expression; see over");
     }
 
     /// Reports that a node has answered. Returns: the verdict now. Complexity: two questions to the rule.

@@ -208,7 +208,7 @@ private:
     }
 
     void claim() {
-        votes_ = {rule(), rule().nodes};
+        votes_ = {rule(), everyone_};
         asked_at_ = lease_clock();
         claim_again_ = self_.now() + promise_time / 5;
         ++round_;
