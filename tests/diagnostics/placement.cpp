@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: BSL-1.0
 
-// A plain number is no token.
+// A plain number is no token, and an index is no number.
 
 #include <cstdint>
 #include <functional>
+#include <vector>
 
 #include <coterie/placement/hash_ring.hpp>
 #include <coterie/placement/jump_hash.hpp>
@@ -21,4 +22,10 @@ placement::node_index owner_of_user(const placement::hash_ring& ring, std::int64
     (void)placement::jump_hash_of_key(user, 12);
     return ring.owner_of_key(user);
 }
+
+#if COTERIE_MUST_FAIL
+int socket_of_user(const placement::hash_ring& ring, const std::vector<int>& sockets) {
+    return sockets[ring.owner_of_key(17)];  // error: find your own entry by ring.nodes()[index].name
+}
+#endif
 // clang-format on

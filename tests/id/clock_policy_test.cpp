@@ -61,7 +61,7 @@ TEST_CASE("an id error says what and for how long") {
     CHECK(text_for(90s) == "90 s");
     CHECK(text_for(1ms + 1ns) == "1001 us");
     CHECK(to_string(id_error{id_errc::mark_failed, -5s}) ==
-          "high-water mark cannot be read or written");
+          "high-water mark is missing, or cannot be read or written");
     CHECK(id_error{id_errc::forked} == id_error{id_errc::forked, 0ns});
     CHECK(id_error{id_errc::forked} != id_error{id_errc::forked, 1ns});
 }

@@ -35,7 +35,7 @@ enum class id_errc : std::uint8_t {
     forked,
     /// Another thread or process writes the high-water mark. To do: try again. If that process is paused, resume or end it.
     mark_busy,
-    /// The high-water mark cannot be read, locked or written. To do: check its file.
+    /// The high-water mark cannot be read, locked or written. To do: check its file. For a new worker id, create it.
     mark_failed,
     /// The system gave no secure random bytes. To do: try again.
     no_entropy,
@@ -59,7 +59,8 @@ enum class id_errc : std::uint8_t {
         case id_errc::lease_expired: return "lease of the worker id has expired";
         case id_errc::forked: return "forked process needs a worker id of its own";
         case id_errc::mark_busy: return "another thread or process is writing the high-water mark";
-        case id_errc::mark_failed: return "high-water mark cannot be read or written";
+        case id_errc::mark_failed:
+            return "high-water mark is missing, or cannot be read or written";
         case id_errc::no_entropy: return "no secure random bytes";
         case id_errc::no_memory: return "no memory for the generator's state";
         case id_errc::worker_in_use:

@@ -47,6 +47,12 @@ public:
         return sorted_position_;
     }
 
+    // clang-format off: compilers quote this line in their error
+    /// Refuses the use as a position in another list.
+    // NOLINTNEXTLINE(google-explicit-constructor): to be found in place of a conversion
+    operator std::size_t() const = delete;  // An index fits only nodes(), which is sorted: find your own entry by ring.nodes()[index].name.
+    // clang-format on
+
     friend constexpr auto operator<=>(node_index, node_index) noexcept = default;
 
 private:

@@ -414,7 +414,8 @@ COTERIE_DETAIL_CONSTEXPR expression expression::over(std::vector<std::string> na
     for (element& e : result.elements_) {
         if (!e.is_node()) continue;
         e.value = index.find(names_[e.value]);
-        COTERIE_ASSERT(e.value < result.names_.size());
+        COTERIE_ASSERT(e.value < result.names_.size() &&
+                       "names: expected each node of the expression");
     }
     return result;
 }
