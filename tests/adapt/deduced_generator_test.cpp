@@ -98,7 +98,7 @@ TEST_CASE("a filter keeps one wrong reading out of the mark") {
     id::snowflake_generator plain(env, deduced_layout{}, id::static_lease(1), plain_mark);
     id::snowflake_generator filtered(filtered_clock{env}, deduced_layout{}, id::static_lease(2),
                                      filtered_mark);
-    constexpr std::chrono::days year(365);
+    constexpr std::chrono::hours year(365 * 24);
     env.step_wall_clock(year);
     REQUIRE(plain.next().has_value());
     REQUIRE(filtered.next().has_value());

@@ -9,7 +9,6 @@
 #include <sys/file.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
-#include <sys/types.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -137,7 +136,7 @@ private:
         ::_exit(0);
     }
 
-    pid_t id_ = 0;  // NOLINT(misc-include-cleaner): <sys/types.h> has it
+    pid_t id_ = 0;  // NOLINT(misc-include-cleaner): <fcntl.h> has it
     int socket_ = -1;
 };
 
@@ -403,7 +402,7 @@ TEST_CASE("a restored mark repeats ids until the clock has passed them") {
 
 TEST_CASE("another user can open the lock file that a killed process has left") {
     const mark_in_folder shared;
-    const mode_t usual = ::umask(077);
+    const auto usual = ::umask(077);
     CHECK(other_process(shared.mark).at({}).id != 0);
     ::umask(usual);
     int readable = 0;
