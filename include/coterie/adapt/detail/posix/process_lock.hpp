@@ -143,10 +143,13 @@ inline lock_outcome process_lock::take(std::string path, bool is_shared) noexcep
     // A fork waits for the table, so no child gets a descriptor that is not in it.
     lock_table();
     const coterie::detail::scope_exit unlock(unlock_table);
-    const auto named = identity_of(AT_FDCWD, path_);
-    if (!named.has_value() && errno != ENOENT) return lock_outcome::failed;
-    if (const holder* const other = named.has_value() ? find_holder(*named) : nullptr)
-        return is_shared && other->is_shared ? share(other->file, *named) : lock_outcome::in_use;
+    if (const auto named = identity_of(AT_FDCWD, path_); named.has_value()) {
+        if (const holder* const other = find_holder(*named))
+            return is_shared && other->is_shared ? share(other->file, *named)
+                                                 : lock_outcome::in_use;
+    } else if (errno != ENOENT) {
+        return lock_outcome::failed;
+    }
 
     const descriptor file = open(path_);
     if (!file.is_open() || !file.is_regular()) return lock_outcome::failed;
