@@ -97,7 +97,7 @@ def joined(programs: list[Program]) -> str:
     return "#include <cstdlib>\n" + unit_text(returning) + DISPATCHER.replace("MAINS", mains)
 
 
-def problem_of_run(snippet: Snippet, command: list[str], folder: str) -> str | None:
+def problem_in_folder(snippet: Snippet, command: list[str], folder: str) -> str | None:
     run = subprocess.run(command, capture_output=True, text=True, timeout=60, cwd=folder)
     if run.returncode != 0:
         return f"returns {run.returncode}:\n{run.stdout}{run.stderr}"
@@ -108,11 +108,11 @@ def problem_of_run(snippet: Snippet, command: list[str], folder: str) -> str | N
     return None
 
 
-def problem_with_setup(snippet: Snippet, commands: dict[Snippet, list[str]]) -> str | None:
+def problem_of_run(snippet: Snippet, command: list[str], setup_command: list[str] | None = None) -> str | None:
     with tempfile.TemporaryDirectory() as folder:  # for the files that they make
-        if snippet.setup and (problem := problem_of_run(snippet.setup, commands[snippet.setup], folder)):
+        if setup_command and (problem := problem_in_folder(snippet.setup, setup_command, folder)):
             return f"its setup {problem}"
-        return problem_of_run(snippet, commands[snippet], folder)
+        return problem_in_folder(snippet, command, folder)
 
 
 def check(snippets: list[Snippet], command: list[str], libraries: list[str]) -> dict[Snippet, str | None]:
@@ -129,7 +129,8 @@ def check(snippets: list[Snippet], command: list[str], libraries: list[str]) -> 
                                capture_output=True, text=True)
         if built.returncode == 0:
             commands = {part: [program, str(number)] if is_joined else [program] for number, part in enumerate(parts)}
-            return {snippet: problem_with_setup(snippet, commands) for snippet in snippets}
+            return {snippet: problem_of_run(snippet, commands[snippet], commands.get(snippet.setup))
+                    for snippet in snippets}
     if len(snippets) == 1:
         return {snippets[0]: f"does not compile:\n{built.stderr}"}
     # The cause may be a name that collides only in the unit, which is no fault of the page.
