@@ -72,7 +72,7 @@ GROUPS = {
     "consensus/basic_raft.hpp": [
         ("propose propose", "Appends commands"),
         ("run_on start receive tick next_deadline restore replay persisted stream_changed met", "The functions of")],
-    "quorum/nrw.hpp": [("read_availability write_availability availability", "Returns the same, if node i")],
+    "quorum/nrw.hpp": [("read_availability write_availability availability", "Returns the same, if each node")],
     "crdt/basic_anti_entropy.hpp": [("status", "Returns the state of the replica")],
     "replication/epoch_log.hpp": [
         ("epoch_at", "Returns the epoch of an entry, also of one that is gone. "

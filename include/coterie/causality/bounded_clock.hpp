@@ -171,7 +171,7 @@ struct clock_interval {
 
     friend constexpr bool operator==(const clock_interval&, const clock_interval&) = default;
 
-private:
+    /// Defines the order for `compare`, `happened_before`, `concurrent`, `<=` and `>=`.
     friend constexpr std::partial_ordering causal_ordering(const clock_interval& a,
                                                            const clock_interval& b) noexcept {
         if (a == b) return std::partial_ordering::equivalent;

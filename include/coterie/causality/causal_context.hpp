@@ -147,15 +147,16 @@ public:
         return a.read().seen == b.read().seen && a.read().cloud == b.read().cloud;
     }
 
-private:
-    friend struct codec<causal_context>;
-    friend struct detail::context_access;
-
+    /// Defines the order for `compare`, `happened_before`, `concurrent`, `<=` and `>=`.
     friend std::partial_ordering causal_ordering(const causal_context& a, const causal_context& b) {
         const bool less = b.includes(a), greater = a.includes(b);
         if (less) return greater ? std::partial_ordering::equivalent : std::partial_ordering::less;
         return greater ? std::partial_ordering::greater : std::partial_ordering::unordered;
     }
+
+private:
+    friend struct codec<causal_context>;
+    friend struct detail::context_access;
 
     struct parts {
         version_vector<Replica> seen;

@@ -104,11 +104,7 @@ public:
     friend bool operator==(const dotted_version_vector_set&,
                            const dotted_version_vector_set&) = default;
 
-private:
-    friend struct codec<dotted_version_vector_set>;
-    friend struct detail::clock_as_key<dotted_version_vector_set>;
-
-    /// Compares what both have seen: less if `b` has seen all that `a` has, and so on.
+    /// Defines the order for `compare`, `happened_before`, `concurrent`, `<=` and `>=`.
     friend std::partial_ordering causal_ordering(const dotted_version_vector_set& a,
                                                  const dotted_version_vector_set& b) {
         if (a == b) return std::partial_ordering::equivalent;
@@ -117,6 +113,10 @@ private:
         if (joined == b) return std::partial_ordering::less;
         return joined == a ? std::partial_ordering::greater : std::partial_ordering::unordered;
     }
+
+private:
+    friend struct codec<dotted_version_vector_set>;
+    friend struct detail::clock_as_key<dotted_version_vector_set>;
 
     // Of a server's writes the last so many are alive: values[i] is that of counter - i.
     struct server {

@@ -79,11 +79,12 @@ public:
 
     friend bool operator==(const vector_clock&, const vector_clock&) = default;
 
-private:
+    /// Defines the order for `compare`, `happened_before`, `concurrent`, `<=` and `>=`.
     friend std::partial_ordering causal_ordering(const vector_clock& a, const vector_clock& b) {
         return causal_ordering(a.events_, b.events_);
     }
 
+private:
     version_vector<Replica> events_;
 };
 

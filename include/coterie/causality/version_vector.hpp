@@ -100,14 +100,15 @@ public:
 
     friend bool operator==(const version_vector&, const version_vector&) = default;
 
+    /// Defines the order for `compare`, `happened_before`, `concurrent`, `<=` and `>=`.
+    friend std::partial_ordering causal_ordering(const version_vector& a, const version_vector& b) {
+        return compare(a.seen_, b.seen_);
+    }
+
 private:
     friend struct codec<version_vector>;
     template <replica_name>
     friend class vector_clock;
-
-    friend std::partial_ordering causal_ordering(const version_vector& a, const version_vector& b) {
-        return compare(a.seen_, b.seen_);
-    }
 
     struct cursor {
         const detail::counter_table<Replica>* table;
