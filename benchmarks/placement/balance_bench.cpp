@@ -59,9 +59,8 @@ double needless_moves(const placement::maglev& before, std::size_t leaving) {
     const auto after = placement::maglev::make(staying, entries).value();
     double moved = 0;
     for (std::size_t i = 0; i < entries; ++i) {
-        const std::size_t owner = before.entries()[i].sorted_position();
-        const bool has_moved = before.nodes()[owner].name != after.nodes()[after.entries()[i]].name;
-        if (has_moved && owner != leaving) ++moved;
+        const placement::node_index owner = before.entries()[i];
+        if (owner != after.entries()[i] && owner.sorted_position() != leaving) ++moved;
     }
     return 100 * moved / entries;
 }

@@ -7,7 +7,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
-#include <span>
 #include <utility>
 #include <vector>
 
@@ -70,7 +69,7 @@ std::uint64_t walk_map(std::uint64_t hash) {
     return found[0] + found[1] + found[2];
 }
 
-std::uint32_t sum_of_three(std::span<const node_index> list) {
+std::uint32_t sum_of_three(node_list list) {
     return list[0].sorted_position() + list[1].sorted_position() + list[2].sorted_position();
 }
 

@@ -10,6 +10,7 @@
 #include <coterie/placement/maglev.hpp>
 #include <coterie/placement/moved.hpp>
 #include <coterie/placement/node.hpp>
+#include <coterie/placement/node_index.hpp>
 #include <coterie/placement/redis_slot.hpp>
 #include <coterie/placement/rendezvous.hpp>
 #include <coterie/placement/token.hpp>

@@ -125,7 +125,7 @@ TEST_CASE("ids print the same text in all four ways") {
     prints(retry::sequence_number{2, 9}, "2:9");
     prints(coterie::placement::node{"a"}, "a (weight 1)");
     prints(coterie::placement::node{"a", 0.5, "eu", "r1"}, "a (weight 0.5, zone eu, rack r1)");
-    const coterie::placement::node_index first(0), third(2);
+    const coterie::placement::node_index first("a", 0), third("c", 2);
     prints(third, "2");
     prints(coterie::placement::node_table<int>({4, 5}), "[4, 5]");
     prints(coterie::placement::moved_range{5, 9, first, third}, "[5, 9] from node 0 to node 2");

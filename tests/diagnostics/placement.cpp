@@ -27,5 +27,9 @@ placement::node_index owner_of_user(const placement::hash_ring& ring, std::int64
 int socket_of_user(const placement::hash_ring& ring, const std::vector<int>& sockets) {
     return sockets[ring.owner_of_key(17)];  // error: find your own entry by ring.nodes()[index].name
 }
+
+bool comes_first(placement::node_index a, placement::node_index b) {
+    return a < b;  // error: or use an unordered container
+}
 #endif
 // clang-format on

@@ -86,7 +86,7 @@ TEST_CASE("rendezvous shares keys by weight and moves none between nodes that st
         const std::uint64_t hash = random();
         const node_index owner = all.owner(hash_token(hash));
         ++keys[owner.sorted_position()];
-        if (owner != node_index(5))
+        if (all.nodes()[owner].name != gone)
             REQUIRE(all.nodes()[owner].name == rest.nodes()[rest.owner(hash_token(hash))].name);
         if (i < 1'000) CHECK(all.preference_list(hash_token(hash), 3)[0] == owner);
     }
@@ -110,7 +110,7 @@ TEST_CASE("no copy moves between nodes that stay, where they draw") {
         nodes.pop_back();
         std::ranges::reverse(nodes);
         const auto rest = rendezvous::make(nodes).value();
-        const auto gone = node_index(static_cast<std::uint32_t>(nodes.size()));
+        const auto gone = all.nodes().indexes().back();
         for (int k = 0; k < 50; ++k) {
             const std::uint64_t hash = random();
             const auto before = all.preference_list(hash_token(hash), 4),
@@ -134,16 +134,17 @@ TEST_CASE("a maglev table is even, and few keys move that need not") {
     const auto fewer = maglev::make(numbered(99)).value();
     int moved = 0;
     for (std::size_t i = 0; i < 65'537; ++i)
-        moved +=
-            all.entries()[i] != node_index(99) && all.entries()[i] != fewer.entries()[i] ? 1 : 0;
+        moved += fewer.nodes().contains(all.entries()[i]) && all.entries()[i] != fewer.entries()[i]
+                     ? 1
+                     : 0;
     CHECK(moved < 65'537 / 50);
     auto weighted = numbered(3);
     weighted[0].weight = 2;
     weighted[2].weight = 1e-5;
     const auto table = maglev::make(weighted, 3'000).value();
     CHECK(table.entries().size() == 3'001);
-    CHECK(std::ranges::count(table.entries(), node_index(2)) == 1);
-    CHECK(std::ranges::count(table.entries(), node_index(0)) == 2'000);
+    CHECK(std::ranges::count(table.entries(), table.nodes().indexes()[2]) == 1);
+    CHECK(std::ranges::count(table.entries(), table.nodes().indexes()[0]) == 2'000);
     CHECK(maglev::make(numbered(8), 7).error() == placement_errc::too_large);
-    CHECK(maglev::make(numbered(1), 1)->owner(hash_token(5)) == node_index(0));
+    CHECK(maglev::make(numbered(1), 1)->owner(hash_token(5)) == node_index("n100", 0));
 }

@@ -8,6 +8,7 @@
 #include <set>
 #include <span>
 #include <string>
+#include <unordered_set>
 #include <utility>
 #include <vector>
 
@@ -78,7 +79,7 @@ std::vector<std::string> walk(const point_map& ring, std::uint64_t hash, std::si
     return list;
 }
 
-std::vector<std::string> names(const hash_ring& ring, std::span<const node_index> list) {
+std::vector<std::string> names(const hash_ring& ring, const auto& list) {
     std::vector<std::string> names;
     for (const node_index n : list) names.push_back(ring.nodes()[n].name);
     return names;
@@ -175,7 +176,7 @@ TEST_CASE("copies are the beginning of the preference list, whatever the zones a
             REQUIRE(list.size() == count);
             REQUIRE(first.size() == std::min<std::size_t>(copies, count));
             CHECK(std::ranges::equal(first, std::span(list).first(first.size())));
-            CHECK(std::set(list.begin(), list.end()).size() == count);
+            CHECK(std::unordered_set(list.begin(), list.end()).size() == count);
             CHECK(ring.owner(hash_token(hash)) == list[0]);
         }
     }

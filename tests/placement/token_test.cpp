@@ -73,11 +73,14 @@ constexpr int calls_that_take = int {
 
 std::vector<node> four() { return {{.name = "a"}, {.name = "b"}, {.name = "c"}, {.name = "d"}}; }
 
+std::uint32_t number_of(std::uint32_t shard) { return shard; }
+std::uint32_t number_of(node_index index) { return index.sorted_position(); }
+
 /// Checks that no node gets more than 30 % of 4,000 keys.
 template <class Place>
 void check_even(Place place) {
     std::array<int, 4> keys{};
-    for (std::uint32_t i = 0; i < 4'000; ++i) ++keys.at(node_index(place(i)).sorted_position());
+    for (std::uint32_t i = 0; i < 4'000; ++i) ++keys.at(number_of(place(i)));
     CHECK(std::ranges::max(keys) <= 1'200);
 }
 

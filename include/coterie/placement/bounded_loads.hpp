@@ -30,7 +30,9 @@ class bounded_loads {
 public:
     /// Limits each node to `factor` times its share by weight, rounded up. Requires: 1 < factor < 1,000,000.
     explicit bounded_loads(const hash_ring& ring, double factor = 1.25)
-        : ring_(&ring), factor_(factor), loads_(std::vector<std::uint64_t>(ring.nodes().size())) {
+        : ring_(&ring),
+          factor_(factor),
+          loads_(ring.nodes().indexes(), std::vector<std::uint64_t>(ring.nodes().size())) {
         COTERIE_ASSERT(factor > 1 && factor < 1e6);
         double all = 0;
         for (const node& n : ring.nodes()) all += n.weight;
@@ -50,14 +52,14 @@ public:
         ++total_;
         std::size_t at = ring_->arc_of(hash.value());
         while (is_full(ring_->points_[at].owner)) at = at + 1 == ring_->points() ? 0 : at + 1;
-        const node_index n = ring_->points_[at].owner;
+        const node_index n = loads_.indexes()[ring_->points_[at].owner];
         ++loads_[n];
         return n;
     }
     /// Takes one unit back. Requires: the node has one. The others keep their work, so one of them may then be above
     /// its share.
     void remove(node_index n) noexcept {
-        COTERIE_ASSERT(n.sorted_position() < loads_.size() && loads_[n] > 0);
+        COTERIE_ASSERT(loads_[n] > 0);
         --loads_[n];
         --total_;
     }
@@ -67,9 +69,9 @@ public:
 
 private:
     // All shares together are more than the total, so one node is not full.
-    [[nodiscard]] bool is_full(node_index n) const noexcept {
-        return static_cast<double>(loads_[n]) >=
-               std::ceil(factor_ * shares_[n.sorted_position()] * static_cast<double>(total_));
+    [[nodiscard]] bool is_full(std::size_t position) const noexcept {
+        return static_cast<double>(loads_[position]) >=
+               std::ceil(factor_ * shares_[position] * static_cast<double>(total_));
     }
 
     const hash_ring* ring_;

@@ -72,7 +72,7 @@ public:
 
     /// Returns the nodes that hold the copies of a key, the preferred one first. A key is a string, bytes or an integer.
     template <placement_key Key>
-    [[nodiscard]] std::span<const node_index> replicas_of_key(const Key& key) const noexcept {
+    [[nodiscard]] node_list replicas_of_key(const Key& key) const noexcept {
         return replicas(key_token(key));
     }
     /// Returns the first node of `replicas_of_key(key)`.
@@ -91,13 +91,11 @@ public:
     /// nodes, or all.
     ///
     /// Complexity: constant on average; it does not allocate.
-    [[nodiscard]] std::span<const node_index> replicas(hash_token hash) const noexcept {
-        return list_at(arc_of(hash.value()));
+    [[nodiscard]] node_list replicas(hash_token hash) const noexcept {
+        return {nodes_.indexes(), list_at(arc_of(hash.value()))};
     }
     /// Returns the first node of `replicas(hash)`.
-    [[nodiscard]] node_index owner(hash_token hash) const noexcept {
-        return lists_[arc_of(hash.value()) * copies_];
-    }
+    [[nodiscard]] node_index owner(hash_token hash) const noexcept { return replicas(hash)[0]; }
     /// Returns the last hash of the range that begins with `hash` and has the same nodes.
     ///
     /// Complexity: as `replicas`.
@@ -123,7 +121,7 @@ private:
     /// Where a node has a point. Its arc begins after the point before.
     struct point {
         std::uint64_t at;
-        node_index owner;
+        std::uint32_t owner;  // its position in nodes()
 
         friend auto operator<=>(const point&, const point&) = default;
     };
@@ -136,14 +134,14 @@ private:
         while (arc < points_.size() && points_[arc].at < hash) ++arc;
         return arc == points_.size() ? 0 : arc;
     }
-    [[nodiscard]] std::span<const node_index> list_at(std::size_t arc) const noexcept {
+    [[nodiscard]] std::span<const std::uint32_t> list_at(std::size_t arc) const noexcept {
         return {lists_.data() + arc * copies_, copies_};
     }
 
     node_table<node> nodes_;
     detail::topology where_;
     std::vector<point> points_;
-    std::vector<node_index> lists_;  // copies_ a point
+    std::vector<std::uint32_t> lists_;  // positions in nodes(), copies_ a point
     std::vector<std::uint32_t>
         first_from_;  // by the highest bits of a hash: the first point from there on
     std::size_t copies_ = 0;
@@ -181,7 +179,7 @@ inline void hash_ring::add_points(const ring_options& options, std::size_t count
         std::uint64_t state = detail::hash_of_name(nodes_[n].name, options.seed);
         for (std::uint64_t i = 0; i < many; ++i) {
             state += 0x9E37'79B9'7F4A'7C15;
-            points_.push_back({coterie::detail::mix64(state), node_index(n)});
+            points_.push_back({coterie::detail::mix64(state), n});
         }
     }
     std::ranges::sort(points_);
@@ -209,20 +207,20 @@ inline void hash_ring::add_lists() {
 
 inline std::vector<node_index> hash_ring::preference_list(hash_token hash,
                                                           std::size_t count) const {
-    std::vector<node_index> order;
-    if (count == 0) return order;
+    if (count == 0) return {};
+    std::vector<std::uint32_t> order;
     order.reserve(std::min(count, nodes_.size()));
     std::vector<bool> is_passed(nodes_.size());
     detail::list_watch list(where_, count);
     for (std::size_t i = arc_of(hash.value()); !list.is_known();
          i = i + 1 == points_.size() ? 0 : i + 1) {
-        const node_index n = points_[i].owner;
-        if (is_passed[n.sorted_position()]) continue;
-        is_passed[n.sorted_position()] = true;
+        const std::uint32_t n = points_[i].owner;
+        if (is_passed[n]) continue;
+        is_passed[n] = true;
         list.pass(n);
         order.push_back(n);
     }
-    return detail::spread(order, count, where_);
+    return detail::spread(order, count, where_, nodes_);
 }
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::placement

@@ -40,7 +40,7 @@ public:
     /// Returns the nodes, sorted by name.
     [[nodiscard]] const node_table<node>& nodes() const noexcept { return nodes_; }
     /// Returns the node of each entry.
-    [[nodiscard]] const std::vector<node_index>& entries() const noexcept { return entries_; }
+    [[nodiscard]] node_list entries() const noexcept { return {nodes_.indexes(), entries_}; }
 
     /// Returns the node of a key: a string, bytes or an integer.
     template <placement_key Key>
@@ -49,7 +49,7 @@ public:
     }
     /// Returns the node of a key with this hash.
     [[nodiscard]] node_index owner(hash_token hash) const noexcept {
-        return entries_[static_cast<std::size_t>(
+        return entries()[static_cast<std::size_t>(
             coterie::detail::multiply(hash.value(), entries_.size()).high)];
     }
 
@@ -58,7 +58,7 @@ private:
     void fill(std::uint32_t entries, std::uint64_t seed);
 
     node_table<node> nodes_;
-    std::vector<node_index> entries_;
+    std::vector<std::uint32_t> entries_;  // positions in nodes()
 };
 
 // --- details ---------------------------------------------------------------------------------------
@@ -87,7 +87,7 @@ inline expected<maglev, placement_errc> maglev::make(std::vector<node> nodes, st
 
 // The nodes take turns. Each takes the first entry that is free in an order of its own, which goes through all of them.
 inline void maglev::fill(std::uint32_t entries, std::uint64_t seed) {
-    constexpr node_index free(std::numeric_limits<std::uint32_t>::max());
+    constexpr std::uint32_t free = std::numeric_limits<std::uint32_t>::max();
     struct taker {
         std::size_t next, step;  // both below 2^31, so that their sum fits in 32 bits
         std::uint64_t weight;    // 2^52 or more for the heaviest
@@ -118,7 +118,7 @@ inline void maglev::fill(std::uint32_t entries, std::uint64_t seed) {
             if (t.saved < turn) continue;
             t.saved -= turn;
             while (entries_[t.next] != free) t.next = (t.next + t.step) % entries;
-            entries_[t.next] = node_index(n);
+            entries_[t.next] = n;
             if (++taken == entries) return;
         }
     }

@@ -10,8 +10,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <limits>
-#include <span>
-#include <utility>
 #include <vector>
 
 #include <coterie/core/detail/printer.hpp>
@@ -24,9 +22,9 @@ namespace coterie::inline COTERIE_DETAIL_ABI::placement {
 struct moved_range {
     std::uint64_t first = 0;  ///< the least hash
     std::uint64_t last = 0;   ///< the greatest one
-    /// Of the old ring: a node that has them, and gives them up if any node does.
+    /// A node of the old ring that has them, and gives them up if any node does.
     node_index from{};
-    node_index to{};  ///< of the new ring: the node that gets them
+    node_index to{};  ///< the node of the new ring that gets them
 
     friend bool operator==(const moved_range&, const moved_range&) = default;
 };
@@ -39,22 +37,6 @@ struct moved_range {
 // --- details ---------------------------------------------------------------------------------------
 
 namespace detail {
-
-inline constexpr node_index no_node(std::numeric_limits<std::uint32_t>::max());
-
-/// For each node its place among others, which are sorted as well, or no_node.
-inline node_table<node_index> places_among(std::span<const node> nodes,
-                                           std::span<const node> others) {
-    std::vector<node_index> places;
-    places.reserve(nodes.size());
-    std::uint32_t at = 0;
-    for (const node& n : nodes) {
-        while (at < others.size() && others[at].name < n.name) ++at;
-        const bool is_there = at < others.size() && others[at].name == n.name;
-        places.push_back(is_there ? node_index(at) : no_node);
-    }
-    return node_table(std::move(places));
-}
 
 /// Joins ranges that touch and move between the same nodes.
 inline void add_range(std::vector<moved_range>& ranges, std::size_t copies, const moved_range& r) {
@@ -72,9 +54,7 @@ inline void add_range(std::vector<moved_range>& ranges, std::size_t copies, cons
 }  // namespace detail
 
 inline std::vector<moved_range> moved(const hash_ring& from, const hash_ring& to) {
-    const node_table<node_index> place = detail::places_among(from.nodes_, to.nodes_);
     std::vector<moved_range> ranges;
-    std::vector<node_index> old;  // in the new ring
     std::size_t a = 0, b = 0;
     // Each step goes to the next point of either ring. After the last one the arc of the first begins again.
     for (std::uint64_t first = 0;;) {
@@ -83,17 +63,15 @@ inline std::vector<moved_range> moved(const hash_ring& from, const hash_ring& to
         std::uint64_t last = std::numeric_limits<std::uint64_t>::max();
         if (a < from.points_.size()) last = std::min(last, from.points_[a].at);
         if (b < to.points_.size()) last = std::min(last, to.points_[b].at);
-        const auto before = from.list_at(a % from.points_.size());
-        const auto after = to.list_at(b % to.points_.size());
-        old.clear();
-        for (const node_index n : before) old.push_back(place[n]);
+        const node_list before(from.nodes_.indexes(), from.list_at(a % from.points_.size()));
+        const node_list after(to.nodes_.indexes(), to.list_at(b % to.points_.size()));
         // Who gives up its copy hands it to who gets one. Where nobody does, the first one has it.
         std::size_t giver = 0;
         for (const node_index n : after) {
-            if (std::ranges::find(old, n) != old.end()) continue;
-            while (giver < old.size() && std::ranges::find(after, old[giver]) != after.end())
+            if (std::ranges::find(before, n) != before.end()) continue;
+            while (giver < before.size() && std::ranges::find(after, before[giver]) != after.end())
                 ++giver;
-            const node_index source = giver < old.size() ? before[giver++] : before.front();
+            const node_index source = giver < before.size() ? before[giver++] : before.front();
             detail::add_range(ranges, after.size(),
                               {.first = first, .last = last, .from = source, .to = n});
         }

@@ -4,8 +4,6 @@
 // The nodes that hold keys, and errors, for the other headers of placement/.
 
 #include <algorithm>
-#include <compare>
-#include <cstddef>
 #include <cstdint>
 #include <limits>
 #include <string>
@@ -15,7 +13,8 @@
 
 #include <coterie/core/detail/printer.hpp>
 #include <coterie/core/expected.hpp>
-#include <coterie/core/text.hpp>  // IWYU pragma: export
+#include <coterie/core/text.hpp>             // IWYU pragma: export
+#include <coterie/placement/node_index.hpp>  // IWYU pragma: export
 #include <coterie/placement/token.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::placement {
@@ -30,72 +29,6 @@ struct node {
     std::string rack{};  ///< the same within a zone
 
     friend bool operator==(const node&, const node&) = default;
-};
-
-/// Names a node of one ring or table: `ring.nodes()[index]`. A regular type, which sorts as the names do.
-///
-/// It is no number, because `nodes()` is sorted by name, and any other list may have another order.
-class node_index {
-public:
-    constexpr node_index() = default;
-    /// Names the node at this position in `nodes()`.
-    constexpr explicit node_index(std::uint32_t sorted_position) noexcept
-        : sorted_position_(sorted_position) {}
-
-    /// Returns the position in `nodes()`. Use it for a table that you have filled in the order of `nodes()`.
-    [[nodiscard]] constexpr std::uint32_t sorted_position() const noexcept {
-        return sorted_position_;
-    }
-
-    // clang-format off: compilers quote this line in their error
-    /// Refuses the use as a position in another list.
-    // NOLINTNEXTLINE(google-explicit-constructor): to be found in place of a conversion
-    operator std::size_t() const = delete;  // An index fits only nodes(), which is sorted: find your own entry by ring.nodes()[index].name.
-    // clang-format on
-
-    friend constexpr auto operator<=>(node_index, node_index) noexcept = default;
-
-private:
-    std::uint32_t sorted_position_ = 0;
-};
-
-/// A value for each node, in the order of their names. Unlike a vector, it takes a `node_index`.
-template <class T>
-class node_table {
-public:
-    using value_type = T;
-    using const_iterator = typename std::vector<T>::const_iterator;
-
-    node_table() = default;
-    /// Takes values that are in the order of `nodes()`.
-    explicit node_table(std::vector<T> values) noexcept : values_(std::move(values)) {}
-
-    /// Returns the value of a node. Requires: the index is of the same ring or table.
-    [[nodiscard]] const T& operator[](node_index n) const noexcept {
-        return values_[n.sorted_position()];
-    }
-    /// \copydoc operator[]
-    [[nodiscard]] T& operator[](node_index n) noexcept { return values_[n.sorted_position()]; }
-    /// Returns the value at a position. Requires: sorted_position < size().
-    [[nodiscard]] const T& operator[](std::size_t sorted_position) const noexcept {
-        return values_[sorted_position];
-    }
-
-    /// Returns the number of nodes.
-    [[nodiscard]] std::size_t size() const noexcept { return values_.size(); }
-    [[nodiscard]] bool empty() const noexcept { return values_.empty(); }
-    [[nodiscard]] const_iterator begin() const noexcept { return values_.begin(); }
-    [[nodiscard]] const_iterator end() const noexcept { return values_.end(); }
-
-    /// Returns the values as a vector, whose copy can become the nodes of another ring.
-    operator const std::vector<T>&() const noexcept {  // NOLINT(google-explicit-constructor)
-        return values_;
-    }
-
-    friend bool operator==(const node_table&, const node_table&) = default;
-
-private:
-    std::vector<T> values_;
 };
 
 /// Why a ring or a table could not be made.
@@ -154,7 +87,10 @@ constexpr std::uint64_t hash_of_name(std::string_view name, std::uint64_t seed) 
         most = std::max(most, n.weight);
     }
     if (!(most <= 1e6 * least)) return unexpected(placement_errc::invalid_weight);
-    return node_table(std::move(nodes));
+    std::vector<node_index> indexes;
+    indexes.reserve(nodes.size());
+    for (std::uint32_t n = 0; n < nodes.size(); ++n) indexes.emplace_back(nodes[n].name, n);
+    return node_table(std::move(indexes), std::move(nodes));
 }
 
 }  // namespace detail
@@ -168,21 +104,5 @@ struct coterie::detail::printer<coterie::placement::node> {
         if (!x.zone.empty()) out(", zone ", x.zone);
         if (!x.rack.empty()) out(", rack ", x.rack);
         out(")");
-    }
-};
-
-template <>
-struct coterie::detail::printer<coterie::placement::node_index> {
-    static void write(auto& out, placement::node_index x) { out(x.sorted_position()); }
-};
-
-template <class T>
-struct coterie::detail::printer<coterie::placement::node_table<T>>
-    : printed_as_range<printed_shape::list> {};
-
-template <>
-struct std::hash<coterie::placement::node_index> {
-    constexpr std::size_t operator()(coterie::placement::node_index x) const noexcept {
-        return x.sorted_position();
     }
 };

@@ -73,22 +73,21 @@ public:
                 least = drawn;
                 best = n;
             }
-        return node_index(best);
+        return nodes_.indexes()[best];
     }
     /// Returns the first `count` nodes for a key with this hash.
     ///
     /// Complexity: n ln(n) for n nodes.
     [[nodiscard]] std::vector<node_index> preference_list(hash_token hash,
                                                           std::size_t count) const {
-        std::vector<std::pair<double, node_index>> drawn;
+        std::vector<std::pair<double, std::uint32_t>> drawn;
         drawn.reserve(nodes_.size());
-        for (std::uint32_t n = 0; n < nodes_.size(); ++n)
-            drawn.emplace_back(draw(hash, n), node_index(n));
+        for (std::uint32_t n = 0; n < nodes_.size(); ++n) drawn.emplace_back(draw(hash, n), n);
         std::sort(drawn.begin(), drawn.end());
-        std::vector<node_index> order;
+        std::vector<std::uint32_t> order;
         order.reserve(drawn.size());
         for (const auto& [by, n] : drawn) order.push_back(n);
-        return detail::spread(order, count, where_);
+        return detail::spread(order, count, where_, nodes_);
     }
 
 private:

@@ -309,7 +309,7 @@ inline bool held_ranges::will_lack_writes(const ring_view& view, std::uint64_t t
     bool is_staying = false;
     for (const placement::node_index n : next)
         for (const placement::node_index m : now)
-            if (view.next()->nodes()[n].name == view.now().nodes()[m].name) {
+            if (n == m) {
                 ++staying;
                 is_staying = is_staying || view.now().nodes()[m].name == self_;
             }

@@ -9,7 +9,6 @@
 #include <vector>
 
 #include <coterie/placement/detail/spread.hpp>
-#include <coterie/placement/node.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::placement::detail {
 
@@ -49,9 +48,8 @@ public:
           nodes_(where.nodes_in.size()),
           racks_(where.racks_in.size()) {}
 
-    void pass(node_index n) {
+    void pass(std::uint32_t position) {
         ++time_;
-        const std::uint32_t position = n.sorted_position();
         const std::uint32_t rack = where_->rack_of[position], zone = where_->zone_of[position];
         nodes_[rack].see(position, time_, copies_);
         racks_[zone].see(rack, time_, copies_);
@@ -59,7 +57,7 @@ public:
     }
 
     /// What `spread` would choose among all nodes. The result is valid until the next call.
-    const std::vector<node_index>& list() {
+    const std::vector<std::uint32_t>& list() {
         list_.clear();
         // The usual cases: each copy in another zone; or one zone, and each in another rack, or all in one.
         if (zones_.size() == copies_) {
@@ -108,7 +106,7 @@ private:
     std::vector<latest> racks_;  // by zone
     latest zones_;
     std::vector<rank> ranks_;
-    std::vector<node_index> list_;
+    std::vector<std::uint32_t> list_;
 };
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::placement::detail

@@ -61,22 +61,20 @@ struct rank {
 /// taken. So a shorter list is the beginning of a longer one.
 ///
 /// Complexity: n ln(n) for n nodes in `order`.
-inline std::vector<node_index> spread(std::span<const node_index> order, std::size_t count,
-                                      const topology& where) {
+inline std::vector<node_index> spread(std::span<const std::uint32_t> order, std::size_t count,
+                                      const topology& where, const node_table<node>& nodes) {
     std::vector<std::uint64_t> of_zone(where.racks_in.size()), of_rack(where.nodes_in.size());
     std::vector<rank> ranks;
     ranks.reserve(order.size());
-    for (const node_index n : order)
-        ranks.push_back({.in_rack = of_rack[where.rack_of[n.sorted_position()]]++,
-                         .in_order = ranks.size(),
-                         .n = n.sorted_position()});
+    for (const std::uint32_t n : order)
+        ranks.push_back({.in_rack = of_rack[where.rack_of[n]]++, .in_order = ranks.size(), .n = n});
     std::ranges::sort(ranks);
     for (rank& r : ranks) r.in_zone = of_zone[where.zone_of[r.n]]++;
     std::ranges::sort(ranks);
     ranks.resize(std::min(count, ranks.size()));
     std::vector<node_index> list;
     list.reserve(ranks.size());
-    for (const rank& r : ranks) list.emplace_back(r.n);
+    for (const rank& r : ranks) list.push_back(nodes.indexes()[r.n]);
     return list;
 }
 
@@ -93,9 +91,8 @@ public:
     [[nodiscard]] bool is_known() const noexcept { return all_.is_known(count_, zones_.size()); }
 
     /// The next node in the order.
-    void pass(node_index n) {
-        const std::uint32_t rack = where_->rack_of[n.sorted_position()],
-                            zone = where_->zone_of[n.sorted_position()];
+    void pass(std::uint32_t n) {
+        const std::uint32_t rack = where_->rack_of[n], zone = where_->zone_of[n];
         parts& racks = zones_[zone];
         const bool was_known = racks.is_known(count_, where_->racks_in[zone]);
         all_.seen += racks.seen == 0 ? 1U : 0U;
