@@ -11,6 +11,7 @@
 #include <vector>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/text.hpp>
 
 #include "support/catch.hpp"
@@ -25,7 +26,6 @@ using coterie::causality::clock_error_bound;
 using coterie::causality::clock_error_source;
 using coterie::causality::clock_interval;
 using coterie::causality::clock_status;
-using coterie::causality::commit_wait;
 using coterie::causality::kernel_clock_error;
 using coterie::causality::manual_clock_error;
 using coterie::test::millisecond_clock;
@@ -284,22 +284,36 @@ TEST_CASE("a step is the difference of what the clocks moved, however far that w
 }
 
 TEST_CASE("a commit waits until its timestamp is surely past") {
-    const clock_interval now = within(some_day, 7ms);
-    CHECK(commit_wait(now) == 14ms + 1ns);
-    CHECK(commit_wait(now, now.earliest - 1ns) == 0ns);
-    CHECK(commit_wait(now, now.earliest) == 1ns);
-    CHECK(commit_wait(now, wall_time::min()) == 0ns);
-    CHECK(commit_wait(now, some_day + 1s) == 1s + 7ms + 1ns);
-    CHECK(commit_wait(within(some_day, 0ns)) == 1ns);
-    CHECK(commit_wait({wall_time::min(), wall_time::max(), synchronised}) == nanoseconds::max());
-    CHECK(commit_wait({wall_time::min(), some_day, synchronised}, some_day) == nanoseconds::max());
+    workbench w({.cache_for = 0ns});
+    w.error.set({synchronised, 7ms, 0ns});
+    const clock_interval now = w.clock.now();
+    REQUIRE(now == within(some_day, 7ms));
+    CHECK(w.clock.commit_wait(now).value() == 14ms + 1ns);
+    CHECK(w.clock.commit_wait(now.earliest - 1ns).value() == 0ns);
+    CHECK(w.clock.commit_wait(now.earliest).value() == 1ns);
+    CHECK(w.clock.commit_wait(wall_time::min()).value() == 0ns);
+    CHECK(w.clock.commit_wait(some_day + 1s).value() == 1s + 7ms + 1ns);
+    w.error.set({synchronised, 0ns, 0ns});
+    CHECK(w.clock.commit_wait(w.clock.now()).value() == 1ns);
+}
+
+TEST_CASE("a commit wait fails if its clock or its timestamp has no bound") {
+    using coterie::unexpected;
+    workbench w({.cache_for = 0ns});
     for (const auto status :
          {clock_status::unknown, clock_status::not_synchronised, clock_status::drift_only}) {
-        auto doubtful = now;
-        doubtful.status = status;
-        CHECK(commit_wait(doubtful) == nanoseconds::max());
-        CHECK(commit_wait(doubtful, wall_time::min()) == nanoseconds::max());
+        w.error.set({status, 7ms, 0ns});
+        const clock_interval doubtful = w.clock.now();
+        CHECK(w.clock.commit_wait(within(some_day, 7ms)) == unexpected(status));
+        CHECK(w.clock.commit_wait(wall_time::min()) == unexpected(status));
+
+        w.error.set({synchronised, 7ms, 0ns});
+        CHECK(w.clock.commit_wait(doubtful) == unexpected(status));
+        CHECK(w.clock.commit_wait(w.clock.now()).has_value());
     }
+    CHECK(w.clock.commit_wait(clock_interval().latest) == unexpected(clock_status::unknown));
+    w.error.set({synchronised, nanoseconds::max(), 0ns});
+    CHECK(w.clock.commit_wait(some_day) == unexpected(clock_status::unknown));
 }
 
 TEST_CASE("after the commit wait the timestamp is past by every clock within its bounds") {
@@ -324,8 +338,8 @@ TEST_CASE("after the commit wait the timestamp is past by every clock within its
         };
         const auto stamp = a.clock.now();
         REQUIRE(b.clock.now().latest >= truth);
-        for (auto wait = commit_wait(stamp); wait > 0ns;
-             wait = commit_wait(a.clock.now(), stamp.latest)) {
+        for (auto wait = a.clock.commit_wait(stamp).value(); wait > 0ns;
+             wait = a.clock.commit_wait(stamp).value()) {
             pass(wait);
         }
         pass(any(20ms));
@@ -436,9 +450,12 @@ struct played_kernel {
         return causality::detail::reading_of(TIME_OK, answer, options);
     }
 
-    [[nodiscard]] clock_interval interval_at(wall_time shown) const {
+    [[nodiscard]] auto clock_at(wall_time shown) const {
         using clock = bounded_clock<manual_clock, played_kernel, manual_steady_clock>;
-        return clock({}, manual_clock(shown), *this).now();
+        return clock({}, manual_clock(shown), *this);
+    }
+    [[nodiscard]] clock_interval interval_at(wall_time shown) const {
+        return clock_at(shown).now();
     }
 };
 
@@ -457,12 +474,14 @@ TEST_CASE("a daemon that writes no error gives no bound until the user states th
             CHECK(first ==
                   clock_interval{wall_time::min(), wall_time::max(), clock_status::drift_only});
             CHECK_FALSE(happened_before(second, first));
-            CHECK(commit_wait(first, some_day - 1h) == nanoseconds::max());
+            CHECK(kernel.clock_at(some_day).commit_wait(some_day - 1h) ==
+                  coterie::unexpected(clock_status::drift_only));
 
             kernel.options.additional_error = 50ms;
             const nanoseconds error = 50ms + 500us * seconds_since_update;
             CHECK(kernel.interval_at(some_day) == within(some_day, error));
-            CHECK(commit_wait(kernel.interval_at(some_day)) == 2 * error + 1ns);
+            CHECK(kernel.clock_at(some_day).commit_wait(some_day + error).value() ==
+                  2 * error + 1ns);
         }
     }
 }
@@ -527,7 +546,7 @@ TEST_CASE("the kernel's clock says what the kernel says, whatever this host is")
     CHECK(now.latest >= before);
     if (now.status == clock_status::not_synchronised) {
         CHECK(compare(clock.now(), now) == std::partial_ordering::unordered);
-        CHECK(commit_wait(now) == nanoseconds::max());
+        CHECK(clock.commit_wait(now) == coterie::unexpected(now.status));
     }
 }
 

@@ -7,8 +7,8 @@
 //
 //   causality::bounded_clock clock;
 //   auto stamp = clock.now();                      // earliest, latest, status
-//   if (stamp.status != causality::clock_status::synchronised) ...   // no bound: take a hybrid clock
-//   auto wait = causality::commit_wait(stamp);     // about 2 * error: sleep, and ask again
+//   auto wait = clock.commit_wait(stamp);          // about 2 * error: sleep, and ask again
+//   if (!wait) ...                                 // no bound: take a hybrid clock
 //
 // The bound comes from the kernel, which has it from the daemon that sets the clock. NTP's bound covers the delay to
 // its servers, their own error, and drift. It does not cover a server that lies. Some daemons write no bound, and one
@@ -36,6 +36,7 @@
 #include <coterie/core/detail/environment_parts.hpp>
 #include <coterie/core/detail/printer.hpp>
 #include <coterie/core/environment.hpp>
+#include <coterie/core/expected.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
@@ -183,18 +184,6 @@ struct clock_interval {
     }
 };
 
-/// Returns how long to wait until `t` is in the past on every machine.
-///
-/// The function does not wait. The error may grow while you sleep, so ask again until the answer is zero.
-/// Returns: zero if `t` is past; the maximum if `now` is not synchronised.
-[[nodiscard]] constexpr std::chrono::nanoseconds commit_wait(const clock_interval& now,
-                                                             wall_time t) noexcept;
-
-/// Returns how long a timestamp with the time `now.latest` must wait: twice the error.
-[[nodiscard]] constexpr std::chrono::nanoseconds commit_wait(const clock_interval& now) noexcept {
-    return commit_wait(now, now.latest);
-}
-
 /// The options of a bounded clock.
 struct bounded_clock_options {
     /// The time for which one reading of the error is used. A longer one makes the interval wider. Not negative; zero
@@ -247,6 +236,21 @@ public:
 
     /// Returns the interval that the true time is in.
     [[nodiscard]] constexpr clock_interval now();
+
+    /// Returns how long to wait until `stamp.latest` is in the past on every machine: twice the error at first, and then zero.
+    ///
+    /// The function does not wait. The error may grow while you sleep, so ask again until the answer is zero.
+    /// Errors: the status of the stamp or of this clock, unless it is `synchronised`.
+    [[nodiscard]] constexpr expected<std::chrono::nanoseconds, clock_status> commit_wait(
+        const clock_interval& stamp) {
+        if (stamp.status != clock_status::synchronised) return unexpected(stamp.status);
+        return commit_wait(stamp.latest);
+    }
+    /// Does the same for a timestamp alone, such as one that another machine has chosen.
+    ///
+    /// Errors: the status of this clock; `unknown` for the `latest` of an interval that is all of time.
+    [[nodiscard]] constexpr expected<std::chrono::nanoseconds, clock_status> commit_wait(
+        wall_time timestamp);
 
     /// Returns the error as it was read last, or an unknown one before the first `now`.
     [[nodiscard]] constexpr const clock_error_bound& last_read() const noexcept { return bound_; }
@@ -350,11 +354,19 @@ constexpr nanoseconds grain() noexcept {
 
 }  // namespace detail
 
-constexpr std::chrono::nanoseconds commit_wait(const clock_interval& now, wall_time t) noexcept {
+template <clock_or_environment Clock, clock_error_source Source, monotonic_clock SteadyClock>
+    requires(!coarse_wall_clock<Clock>)
+constexpr expected<std::chrono::nanoseconds, clock_status>
+bounded_clock<Clock, Source, SteadyClock>::commit_wait(wall_time timestamp) {
     using std::chrono::nanoseconds;
-    if (now.status != clock_status::synchronised) return nanoseconds::max();
-    if (t < now.earliest) return nanoseconds(0);
-    return detail::add(detail::apart(now.earliest, t), nanoseconds(1));
+    const clock_interval interval = now();
+    if (interval.status != clock_status::synchronised) return unexpected(interval.status);
+    if (timestamp < interval.earliest) return nanoseconds(0);
+    const auto wait = detail::add(detail::apart(interval.earliest, timestamp), nanoseconds(1));
+    // A saturated value is no bound, and would overflow the caller's deadline.
+    if (timestamp == wall_time::max() || wait == nanoseconds::max())
+        return unexpected(clock_status::unknown);
+    return wait;
 }
 
 template <clock_or_environment Clock, clock_error_source Source, monotonic_clock SteadyClock>
