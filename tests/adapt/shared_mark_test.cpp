@@ -388,6 +388,31 @@ TEST_CASE("a process that dies before or after any write of its mark hands over 
     }
 }
 
+TEST_CASE(
+    "a process that dies at any call within a write of its mark hands over without a repeat") {
+    std::size_t calls = 0;
+    for (bool has_died = true; has_died; ++calls) {
+        const mark_in_folder shared;
+        const auto first = test::in_child([&](int descriptor) {
+            instance service(shared.mark);
+            const auto report = [&](attempt made) {
+                test::write_all(descriptor, &made.id, sizeof(made.id));
+            };
+            report(service.at(milliseconds(1000)));
+            report(test::under({.after = calls, .kills = true},
+                               [&] { return service.at(milliseconds(2000)); }));
+        });
+        has_died = !first.exited_with(0);
+        std::uint64_t last = 0;
+        REQUIRE(first.output.size() == (has_died ? 1 : 2) * sizeof(last));
+        std::memcpy(&last, first.output.data() + first.output.size() - sizeof(last), sizeof(last));
+        CAPTURE(calls);
+        REQUIRE(last != 0);
+        CHECK(instance(shared.mark).at({}).id > last);
+    }
+    CHECK(calls >= 10);
+}
+
 // This pins a documented limit: nothing but the mark is left of the earlier process.
 TEST_CASE("a restored mark repeats ids until the clock has passed them") {
     const mark_in_folder shared;

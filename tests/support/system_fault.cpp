@@ -8,6 +8,7 @@
 
 #include <atomic>
 #include <cerrno>
+#include <csignal>
 #include <cstdarg>
 #include <cstddef>
 #include <string_view>
@@ -25,6 +26,7 @@ bool is_to_fail(const char* function) noexcept {
     if (!current_plan.function.empty() && current_plan.function != function) return false;
     const std::size_t call = covered_calls++;
     if (call < current_plan.after || call - current_plan.after >= current_plan.times) return false;
+    if (current_plan.kills) std::raise(SIGKILL);
     failed_function = function;
     errno = current_plan.error;
     return true;

@@ -17,6 +17,7 @@ struct fault_plan {
     int error = EIO;
     std::size_t after = 0;  ///< so many calls succeed first
     std::size_t times = std::numeric_limits<std::size_t>::max();
+    bool kills = false;  ///< the process dies in place of the call
 };
 
 /// While it lives, the calls of all threads fail as planned. Only one may live at a time.
