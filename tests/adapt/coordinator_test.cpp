@@ -16,6 +16,10 @@
 #include <coterie/coordination/request.hpp>
 #include <coterie/coordination/transaction.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/high_water_mark.hpp>
+#include <coterie/core/test_environment.hpp>
+#include <coterie/id/layouts.hpp>
+#include <coterie/id/snowflake_generator.hpp>
 
 #include "support/catch.hpp"
 
@@ -147,4 +151,14 @@ TEST_CASE("a thread gets the reason of its last error, and a holding the event t
     has_ended.get_future().wait();
     CHECK(here.ended()->error == store_errc::misconfigured);
     CHECK(c.watch({"key"}, [](const client_event&) {}).ended() == nullptr);
+}
+
+TEST_CASE(
+    "a claimed worker id gives no timestamp of an earlier holder, though the clock is behind") {
+    adapt::memory_store store;
+    coordinator c(store.connect());
+    const auto claim = c.claim_worker().value();
+    test_environment behind(1, claim.acquired().from - 5s);
+    id::snowflake_generator ids(behind, id::layouts::twitter{}, claim.worker(), no_mark());
+    CHECK((ids.next().value().timestamp() >= claim.acquired().from));
 }

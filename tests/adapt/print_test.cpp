@@ -120,6 +120,8 @@ TEST_CASE("ids print the same text in all four ways") {
     prints(id::snowflake<id::layouts::twitter>::constant(1541815603606036480),
            "1541815603606036480");
     prints(id::worker_lease{.worker = 7, .fencing_token = 2}, "worker 7, fencing token 2");
+    prints(id::worker_lease{.from = coterie::wall_time(microseconds(3))},
+           "worker 0, fencing token 0, from 3000ns");
     prints(id::worker_lease{7, coterie::wall_time(microseconds(5)), 2},
            "worker 7, fencing token 2, until 5000ns");
     prints(retry::sequence_number{2, 9}, "2:9");
@@ -127,7 +129,7 @@ TEST_CASE("ids print the same text in all four ways") {
     prints(coterie::placement::node{"a", 0.5, "eu", "r1"}, "a (weight 0.5, zone eu, rack r1)");
     const coterie::placement::node_index first("a", 0), third("c", 2);
     prints(third, "2");
-    prints(coterie::placement::node_table<int>({4, 5}), "[4, 5]");
+    prints(coterie::placement::node_table<int>({first, third}, {4, 5}), "[4, 5]");
     prints(coterie::placement::moved_range{5, 9, first, third}, "[5, 9] from node 0 to node 2");
 }
 

@@ -44,7 +44,7 @@ void chosen_marks(test_environment& env, id::static_lease worker, id::renewable_
     const id::snowflake_generator in_test(env, twitter{}, worker);
     const id::snowflake_generator filtered_in_test(filtered_clock{env}, twitter{}, worker);
     const id::snowflake_generator at_risk(twitter{}, worker, no_mark());
-    const id::snowflake_generator<twitter, system_clock, id::renewable_lease&> leased(expiring);
+    const id::snowflake_generator leased_in_test(env, twitter{}, expiring);
 }
 
 #if COTERIE_MUST_FAIL
@@ -56,6 +56,11 @@ void omitted_marks(id::static_lease worker, any_environment erased, manual_clock
     const id::snowflake_generator deduced(id::layouts::discord{}, worker);  // error: pass no_mark() as the mark
     const id::snowflake_generator in_any(erased, twitter{}, worker);  // error: pass no_mark() as the mark
     const id::snowflake_generator on_machine(system_environment(), twitter{}, worker);  // error: pass no_mark() as the mark
+}
+
+void lease_that_never_expires() {
+    id::renewable_lease lease({.worker = 3});
+    const id::snowflake_generator<id::layouts::twitter, system_clock, id::renewable_lease&> leased(lease);  // error: pass no_mark() as the mark
 }
 
 void copies(manual_clock& clock, manual_steady_clock& steady, seeded_entropy& entropy, memory_mark& mark,

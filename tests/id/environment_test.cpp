@@ -150,3 +150,26 @@ TEST_CASE("generators on a filter take their entropy and their waits from its en
     for (int i = 0; i <= 4096; ++i) REQUIRE(ids.next().has_value());
     CHECK(env.elapsed() == std::chrono::milliseconds(1));
 }
+
+TEST_CASE("a generator whose clock is behind makes no id before its lease begins") {
+    const auto check_with = [](auto&& mark) {
+        test_environment env(1);
+        const wall_time begin = env.wall_clock().now() + seconds(3) + std::chrono::microseconds(1);
+        id::renewable_lease lease({.worker = 3, .fencing_token = 1, .from = begin});
+        id::snowflake_generator ids(env, id::layouts::twitter{}, lease, mark);
+        const auto first = ids.next().value();
+        CHECK((first.timestamp() == std::chrono::ceil<std::chrono::milliseconds>(begin)));
+
+        lease.replace({.worker = 3, .fencing_token = 2, .from = begin + hours(1)});
+        ids.adopt().value();
+        CHECK(ids.next().error().code == id::id_errc::clock_regressed);
+        env.advance(hours(1));
+        const auto second = ids.next().value();
+        CHECK((second.timestamp() >= begin + hours(1)));
+        return second;
+    };
+    check_with(no_mark());
+    memory_mark mark;
+    const auto last = check_with(mark);
+    CHECK((mark.load().value() > last.timestamp()));
+}

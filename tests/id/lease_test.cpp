@@ -60,11 +60,12 @@ TEST_CASE("a renewable lease keeps its worker and token, and changes its end") {
 TEST_CASE("a renewable lease is replaced by another one, however often") {
     renewable_lease lease({.worker = 3, .expires = wall_time(5s), .fencing_token = 9});
     for (std::uint64_t n = 0; n < 5; ++n) {
-        const worker_lease other{n, wall_time(std::chrono::seconds(n)), 10 + n};
+        const worker_lease other{n, wall_time(std::chrono::seconds(n)), 10 + n,
+                                 wall_time(std::chrono::milliseconds(n))};
         lease.replace(other);
         CHECK(lease.current() == other);
         lease.renew(wall_time(100s));
-        CHECK(lease.current() == worker_lease{n, wall_time(100s), 10 + n});
+        CHECK(lease.current() == worker_lease{n, wall_time(100s), 10 + n, other.from});
     }
 }
 

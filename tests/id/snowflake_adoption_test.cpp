@@ -187,7 +187,7 @@ TEST_CASE("a lease that is over gives no id of a unit that another lease began")
         [[nodiscard]] worker_lease current() const noexcept { return lease; }
     };
     id::snowflake_generator<id::layouts::discord, manual_clock&, holder, no_mark, test::no_sleeper>
-        ids(holder{first}, {}, clock);
+        ids(holder{first}, {}, clock, no_mark());
     const id_error expired{id_errc::lease_expired};
     REQUIRE(ids.next().has_value());
     REQUIRE(ids.adopt(holder{second}).has_value());
@@ -208,7 +208,7 @@ TEST_CASE("a lease that ends while its last unit is held is noticed with the nex
     id::renewable_lease lease({.worker = 3, .expires = some_day + 1min});
     id::snowflake_generator<id::layouts::discord, manual_clock&, id::renewable_lease&, no_mark,
                             test::no_sleeper>
-        ids(lease, {}, clock);
+        ids(lease, {}, clock, no_mark());
     REQUIRE(ids.next().has_value());
     clock.step_back(9s);
     REQUIRE(ids.next().has_value());
@@ -225,7 +225,7 @@ TEST_CASE("a renewable lease is replaced under its generator, which adopts the n
     id::renewable_lease lease({.worker = 3, .expires = some_day + 10s, .fencing_token = 41});
     id::snowflake_generator<id::layouts::twitter, manual_clock&, id::renewable_lease&, no_mark,
                             test::no_sleeper>
-        ids(lease, {}, clock);
+        ids(lease, {}, clock, no_mark());
     CHECK(ids.next().value().node() == 3);
     clock.advance(20s);
     CHECK(ids.next() == std::unexpected(id_error{id_errc::lease_expired}));

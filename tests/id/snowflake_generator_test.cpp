@@ -496,7 +496,7 @@ TEST_CASE("a lease is looked at once a unit, and never where the unit has begun"
     manual_clock clock(some_day);
     snowflake_generator<id::layouts::discord, manual_clock&, counting_lease, no_mark,
                         test::no_sleeper>
-        ids(counting_lease{looks}, {}, clock);
+        ids(counting_lease{looks}, {}, clock, no_mark());
     looks = 0;
     for (int unit = 0; unit < 10; ++unit) {
         for (int i = 0; i < 100; ++i) REQUIRE(ids.next().has_value());
@@ -507,7 +507,8 @@ TEST_CASE("a lease is looked at once a unit, and never where the unit has begun"
 
     // Also where the unit before was used up, so that its last id borders on the next unit.
     snowflake_generator<tiny, manual_clock&, counting_lease, no_mark, test::no_sleeper> full(
-        counting_lease{looks}, {.clock = {.exhaustion = id::on_exhaustion::fail}}, clock);
+        counting_lease{looks}, {.clock = {.exhaustion = id::on_exhaustion::fail}}, clock,
+        no_mark());
     clock.set(some_day);
     looks = 0;
     for (int unit = 0; unit < 10; ++unit) {
@@ -528,7 +529,7 @@ TEST_CASE("another lease under the generator ends its ids until it is adopted") 
         manual_clock clock(some_day);
         snowflake_generator<id::layouts::discord, manual_clock&, changing_lease, no_mark,
                             test::no_sleeper>
-            ids(changing_lease{now}, {}, clock);
+            ids(changing_lease{now}, {}, clock, no_mark());
         auto block = ids.reserve(10).value();
         now = other;
         clock.advance(1ms);
@@ -555,7 +556,7 @@ TEST_CASE("a lease that nothing ends outlasts all times") {
     renewable_lease ends(lease_until(wall_time::max() - 1s, 0));
     snowflake_generator<id::layouts::mastodon, millisecond_clock&, renewable_lease&, no_mark,
                         test::no_sleeper>
-        late(ends, {}, clock);
+        late(ends, {}, clock, no_mark());
     CHECK(late.next() == coterie::unexpected(id_error{id_errc::lease_expired}));
 }
 
@@ -614,7 +615,7 @@ TEST_CASE("a lease with another fencing token is another lease, for a child too"
         [[nodiscard]] worker_lease current() const noexcept { return lease; }
     };
     snowflake_generator<id::layouts::discord, manual_clock&, held, no_mark, test::no_sleeper> ids(
-        held{lease.current()}, {}, clock);
+        held{lease.current()}, {}, clock, no_mark());
     REQUIRE(ids.next().has_value());
     const auto child = in_child([&](int descriptor) {
         // The coordinator has taken worker 5 from the parent and given it to the child.
@@ -1090,7 +1091,7 @@ TEST_CASE("threads share a mark, which one of them writes at a time", "[concurre
 TEST_CASE("a lease is renewed beside the threads that use it", "[concurrent]") {
     renewable_lease lease(lease_until(system_clock::now() + 1s));
     snowflake_generator<id::layouts::discord, system_clock, renewable_lease&> ids(
-        lease, {.lease_margin = 10ms});
+        lease, {.lease_margin = 10ms}, {}, no_mark());
     std::atomic<bool> is_over = false;
     std::atomic<int> made = 0;
     {

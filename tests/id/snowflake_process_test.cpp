@@ -221,7 +221,8 @@ TEST_CASE("a generator checks its own lease and mark in a unit that another one 
     REQUIRE(first.next().has_value());
 
     const id::renewable_lease ended({.worker = 3, .expires = system_clock::now()});
-    snowflake_generator<layout, system_clock, const id::renewable_lease&> late(ended);
+    snowflake_generator<layout, system_clock, const id::renewable_lease&> late(ended, {}, {},
+                                                                               no_mark());
     CHECK(late.next().error().code == id_errc::lease_expired);
 
     memory_mark mark;

@@ -427,7 +427,10 @@ inline auto coordinator::revision_of(const event& e) -> result<std::uint64_t> {
 inline void coordinator::note(state& s, const event& e) {
     if (e.what == event::acquired) {
         s.acquired = e;
-        s.worker.replace({.worker = e.worker, .expires = e.until, .fencing_token = e.token.value});
+        s.worker.replace({.worker = e.worker,
+                          .expires = e.until,
+                          .fencing_token = e.token.value,
+                          .from = e.from});
     }
     if (e.what == event::extended) s.worker.renew(e.until);
     if (!e.is_last) return;

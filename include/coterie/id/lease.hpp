@@ -23,12 +23,14 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::id {
 
-/// The right to make ids as `worker` until `expires`.
+/// The right to make ids as `worker`, with timestamps between `from` and `expires`.
 struct worker_lease {
     std::uint64_t worker = 0;
     wall_time expires = no_limit;
     /// Larger than the token of every earlier lease of this worker id.
     std::uint64_t fencing_token = 0;
+    /// Earlier timestamps belong to earlier holders. A generator starts here, as it does at a high-water mark.
+    wall_time from = wall_time::min();
 
     /// Returns a message if `expires` is what a time such as sys_seconds::max() overflows to, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
@@ -118,7 +120,8 @@ public:
             const worker_lease lease{
                 now.worker.load(std::memory_order_acquire),
                 wall_time(std::chrono::nanoseconds(now.expires.load(std::memory_order_acquire))),
-                now.fencing_token.load(std::memory_order_acquire)};
+                now.fencing_token.load(std::memory_order_acquire),
+                wall_time(std::chrono::nanoseconds(now.from.load(std::memory_order_acquire)))};
             // A slot is written again only after the version has changed. Whoever sees one of its new words,
             // which are released, sees that change here.
             const std::uint64_t after = version_.load(std::memory_order_acquire);
@@ -133,12 +136,14 @@ private:
         typename Sharing::template cell<std::uint64_t> worker{0};
         typename Sharing::template cell<std::uint64_t> fencing_token{0};
         typename Sharing::template cell<std::int64_t> expires{0};
+        typename Sharing::template cell<std::int64_t> from{0};
     };
 
     static void write(slot& to, const worker_lease& lease) noexcept {
         COTERIE_DETAIL_REQUIRE_VALID(lease);
         to.worker.store(lease.worker, std::memory_order_release);
         to.fencing_token.store(lease.fencing_token, std::memory_order_release);
+        to.from.store(lease.from.time_since_epoch().count(), std::memory_order_release);
         to.expires.store(lease.expires.time_since_epoch().count(), std::memory_order_release);
     }
 
@@ -160,6 +165,7 @@ template <>
 struct coterie::detail::printer<coterie::id::worker_lease> {
     static void write(auto& out, const id::worker_lease& x) {
         out("worker ", x.worker, ", fencing token ", x.fencing_token);
+        if (x.from != wall_time::min()) out(", from ", x.from.time_since_epoch().count(), "ns");
         if (x.expires != decltype(x.expires)::max())
             out(", until ", x.expires.time_since_epoch().count(), "ns");
     }

@@ -207,19 +207,18 @@ public:
         : snowflake_generator(std::forward<Lease>(lease), options,
                               coterie::detail::environment_in(env), std::forward<Mark>(mark)) {}
 
-    /// These three omit the mark. With a static_lease, they compile only in a test_environment.
+    /// These three omit the mark. If `Mark` is no_mark, they compile only in a test_environment.
     // With a default argument instead, g++ would not name the caller's line in that error.
     explicit snowflake_generator(Lease lease, const snowflake_options& options = {},
                                  Clock clock = coterie::detail::default_clock<Clock>())
         : snowflake_generator(std::forward<Lease>(lease), options, std::forward<Clock>(clock),
-                              detail::default_mark<Mark, Lease, Clock>()) {}
+                              detail::default_mark<Mark, Clock>()) {}
     template <std::same_as<Layout> LayoutTag>
     snowflake_generator(LayoutTag, Lease lease) : snowflake_generator(std::forward<Lease>(lease)) {}
     template <class ClockOrEnvironment, std::same_as<Layout> LayoutTag>
     snowflake_generator(ClockOrEnvironment&& first, LayoutTag layout, Lease lease)
         : snowflake_generator(std::forward<ClockOrEnvironment>(first), layout,
-                              std::forward<Lease>(lease),
-                              detail::default_mark<Mark, Lease, Clock>()) {}
+                              std::forward<Lease>(lease), detail::default_mark<Mark, Clock>()) {}
 
     snowflake_generator(const snowflake_generator&) = delete;
     snowflake_generator& operator=(const snowflake_generator&) = delete;
@@ -467,8 +466,8 @@ private:
     }
     /// Locks the mark for this process, and starts after the ids of the process that had it before.
     expected<void, id_error> take_over_mark();
-    /// Reads the mark, and rules out all ids before it.
-    expected<void, id_errc> start_at_mark();
+    /// Reads the mark, and rules out all ids before it and before the lease.
+    expected<void, id_errc> start_at_mark(const worker_lease& lease);
 
     std::conditional_t<may_share_word, std::atomic<std::uint64_t>*, cell> next_{};
     // The unit that this generator has checked its lease and mark for. Another one may have begun a later unit.
@@ -487,9 +486,10 @@ private:
     detail::offered_leases offered_;
     long process_ = coterie::detail::process_id();  // that called adopt last
     // These two are atomic because `take_over_mark` raises them while other threads make ids.
-    std::atomic<std::uint64_t> floor_{0};    // no number below it is made
-    std::atomic<std::uint64_t> resumed_{0};  // the unit that the mark made it begin with
-    cell marked_{0};                         // units below this one are covered by the mark
+    std::atomic<std::uint64_t> floor_{0};  // no number below it is made
+    std::atomic<std::uint64_t> resumed_{
+        0};           // the unit that the mark or the lease made it begin with
+    cell marked_{0};  // units below this one are covered by the mark
     Sharing::lock marking_;
     // Where next_ points if the clock turns out not to be the machine's.
     std::atomic<std::uint64_t> own_word_{0};
@@ -573,7 +573,8 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::adopt() {
         floor_ = std::max(floor_.load(), word().load(std::memory_order_relaxed));
     // The lock comes before the read of the mark. If it is not free yet, `move_mark` does both again.
     static_cast<void>(lock_mark(lease));
-    if (const auto started = start_at_mark(); !started.has_value()) return refuse(started.error());
+    if (const auto started = start_at_mark(lease); !started.has_value())
+        return refuse(started.error());
     if constexpr (may_share_word) choose_word(lease.worker);
     opened_.store(no_unit, std::memory_order_relaxed);
     marking_.release();
@@ -740,7 +741,7 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::take_over_mar
     if (outcome == lock_outcome::in_use)
         return unexpected(id_error{id_errc::worker_in_use, other_process_pause});
     if (outcome == lock_outcome::failed) return unexpected(id_error{id_errc::mark_failed});
-    if (const auto started = start_at_mark(); !started.has_value()) {
+    if (const auto started = start_at_mark(*adopted_); !started.has_value()) {
         mark_lock_.release();
         return unexpected(id_error{started.error()});
     }
@@ -750,15 +751,18 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::take_over_mar
 template <snowflake_layout Layout, class Clock, class Lease, class Mark, class Sleeper,
           class Sharing>
     requires clock_or_environment<Clock> && lease_source<Lease> && high_water_mark<Mark>
-expected<void, id_errc>
-snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::start_at_mark() {
+expected<void, id_errc> snowflake_generator<Layout, Clock, Lease, Mark, Sleeper,
+                                            Sharing>::start_at_mark(const worker_lease& lease) {
     const auto mark = mark_.load();
     if (!mark.has_value()) return unexpected(id_errc::mark_failed);
-    const std::int64_t mark_ms = mark->time_since_epoch().count();
-    std::uint64_t unit = 0;
-    if (mark_ms > epoch_ms()) {
-        unit = (static_cast<std::uint64_t>(mark_ms - epoch_ms()) + unit_ms - 1) / unit_ms;
-    }
+    const auto first_unit_from = [](sys_milliseconds time) -> std::uint64_t {
+        const std::int64_t ms = time.time_since_epoch().count();
+        if (ms <= epoch_ms()) return 0;
+        return (static_cast<std::uint64_t>(ms - epoch_ms()) + unit_ms - 1) / unit_ms;
+    };
+    const std::uint64_t marked = first_unit_from(*mark);
+    const std::uint64_t unit =
+        std::max(marked, first_unit_from(std::chrono::ceil<std::chrono::milliseconds>(lease.from)));
     if (unit > max_unit) return unexpected(id_errc::time_exhausted);
 
     // The mark moves only this generator's floor, and not the word: a mark that is too far ahead for any id must not
@@ -768,7 +772,7 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::start_at_mark
         floor_ = unit << sequence_bits;
     }
     // A thread that sees the new coverage must also see the new floor.
-    marked_.store(unit, std::memory_order_release);
+    marked_.store(marked, std::memory_order_release);
     return {};
 }
 

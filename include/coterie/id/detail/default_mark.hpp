@@ -4,12 +4,10 @@
 // Says which Snowflake generators may omit their high-water mark.
 
 #include <concepts>
-#include <type_traits>
 
 #include <coterie/core/detail/environment_parts.hpp>
 #include <coterie/core/detail/platform.hpp>
 #include <coterie/core/high_water_mark.hpp>
-#include <coterie/id/lease.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI {
 class test_environment;
@@ -24,16 +22,15 @@ concept clock_of_test =
     std::same_as<coterie::detail::resolved_part<coterie::detail::from_clock, Clock>,
                  test_environment>;
 
-/// Returns the mark of a generator that was given none. An expiring lease keeps its holders apart, but a static one has only the mark.
-template <class Mark, class Lease, class Clock>
+/// Returns the mark of a generator that was given none.
+///
+/// No lease stands in for a mark. Its type does not tell whether it expires, or whether a restarted process gets it again.
+template <class Mark, class Clock>
 constexpr Mark default_mark() {
-    static_assert(!std::same_as<Mark, no_mark> ||
-                      !std::same_as<std::remove_cvref_t<Lease>, static_lease> ||
-                      clock_of_test<Clock>,
-                  "Without a high-water mark, a static worker id repeats ids. Write "
-                  "snowflake_generator ids(layout{}, lease, adapt::file_mark(path)), or pass "
-                  "no_mark() as the mark "
-                  "to accept that risk");
+    static_assert(!std::same_as<Mark, no_mark> || clock_of_test<Clock>,
+                  "Without a high-water mark, a restart can repeat ids. "
+                  "Write snowflake_generator ids(layout{}, lease, adapt::file_mark(path)), "
+                  "or pass no_mark() as the mark to accept that risk");
     return Mark();
 }
 
