@@ -25,11 +25,14 @@
 #include <optional>
 #include <set>
 #include <thread>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
 #include <coterie/adapt/detail/posix/descriptor.hpp>
 #include <coterie/adapt/file_mark.hpp>
+#include <coterie/causality/clock_error.hpp>
+#include <coterie/causality/hybrid_logical_clock.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/high_water_mark.hpp>
@@ -544,6 +547,31 @@ TEST_CASE("a paused writer of the mark makes next wait for at most max_wait") {
 
     paused.reset();
     CHECK(ids.next().has_value());
+}
+
+TEST_CASE("a paused writer of the mark makes a hybrid clock wait for at most max_wait") {
+    const auto check = []<class Hybrid>(std::type_identity<Hybrid>) {
+        const mark_in_folder shared;
+        manual_clock physical(first_instant);
+        Hybrid clock({.mark_ahead = milliseconds(100), .max_wait = milliseconds(0)}, physical,
+                     shared.mark);
+        REQUIRE(clock.now().has_value());
+        std::optional<adapt::detail::descriptor> paused(std::in_place, shared.mark.path() + ".new",
+                                                        O_WRONLY | O_CREAT);
+        REQUIRE(::flock(paused->get(), LOCK_EX) == 0);
+        {
+            const test::system_fault counted({.function = "flock", .times = 0});
+            physical.advance(milliseconds(90));
+            CHECK(clock.now().has_value());
+            physical.advance(milliseconds(90));
+            CHECK(clock.now().error().code == causality::clock_errc::mark_busy);
+            CHECK(test::system_fault::calls() == 2);
+        }
+        paused.reset();
+        CHECK(clock.now().has_value());
+    };
+    check(std::type_identity<causality::hybrid_logical_clock<manual_clock&, file_mark>>());
+    check(std::type_identity<causality::atomic_hybrid_logical_clock<manual_clock&, file_mark>>());
 }
 
 TEST_CASE("a generator makes as many calls of the system beside a hundred others as alone") {

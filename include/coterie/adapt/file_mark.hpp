@@ -79,15 +79,14 @@ public:
 
     /// Stores a mark. Returns when it is on disk. It waits up to ten seconds for another writer.
     [[nodiscard]] expected<void, mark_errc> store(sys_milliseconds t) const {
-        return replace(t, false, coterie::detail::longest_mark_wait);
+        return replace(t, false, longest_wait);
     }
 
     /// Stores a mark, but keeps a later one that another writer has stored. Generators call this function.
     ///
     /// Errors: store_failed also if the stored mark cannot be read.
     [[nodiscard]] expected<void, mark_errc> store_at_least(
-        sys_milliseconds t,
-        std::chrono::nanoseconds max_wait = coterie::detail::longest_mark_wait) const {
+        sys_milliseconds t, std::chrono::nanoseconds max_wait = longest_wait) const {
         return replace(t, true, max_wait);
     }
 
@@ -95,6 +94,8 @@ public:
     [[nodiscard]] const std::string& path() const noexcept { return path_; }
 
 private:
+    static constexpr std::chrono::seconds longest_wait{10};
+
     [[nodiscard]] expected<void, mark_errc> replace(sys_milliseconds t, bool keeps_later,
                                                     std::chrono::nanoseconds max_wait) const;
 

@@ -23,7 +23,8 @@ enum class clock_errc : std::uint8_t {
     remote_too_far_ahead,
     /// The physical clock is too far behind the last timestamp. To do: wait, or check the clock.
     clock_too_far_behind,
-    /// Another thread has been writing the high-water mark for longer than `max_wait`. To do: try again, or check the disk.
+    /// Another thread or process has been writing the high-water mark for longer than `max_wait`. To do: try again, and
+    /// check the disk. If that process is paused, resume or end it.
     mark_busy,
     /// The high-water mark cannot be read or written. To do: check its file.
     mark_failed,

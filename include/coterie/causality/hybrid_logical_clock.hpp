@@ -50,7 +50,7 @@ struct hybrid_clock_options {
     /// default is half of max_offset, and at most 500 ms.
     std::chrono::milliseconds mark_ahead =
         max_offset < std::chrono::seconds(1) ? max_offset / 2 : std::chrono::milliseconds(500);
-    /// The longest real time that a call of an atomic clock waits while another thread writes the mark. Not negative.
+    /// The longest real time that a call waits while another thread or process writes the mark. Not negative.
     /// Set it to zero if callers must not wait for each other.
     std::chrono::nanoseconds max_wait = std::chrono::seconds(1);
 
@@ -73,7 +73,8 @@ struct hybrid_clock_options {
 /// than all received. Its physical part is never before the physical clock. It is ahead by at most max_offset and the
 /// time that the clock was stepped back since.
 /// Errors: before_epoch, time_exhausted; remote_too_far_ahead, of receive; clock_too_far_behind, if the timestamps
-/// up to that bound are used up, or if the mark is further ahead than max_offset; mark_failed.
+/// up to that bound are used up, or if the mark is further ahead than max_offset; mark_failed; mark_busy, if
+/// another writer holds the mark for longer than max_wait.
 /// After an error the clock is as it was.
 /// Complexity: one read of the clock; with a mark, one write of it in each half of mark_ahead. Thread safety: none.
 template <clock_or_environment Clock = system_clock, high_water_mark Mark = no_mark>
@@ -86,7 +87,8 @@ public:
                                             Mark mark = Mark())
         : rules_(coterie::detail::checked(options).max_offset, options.mark_ahead),
           clock_(std::forward<Clock>(clock)),
-          mark_(std::forward<Mark>(mark)) {
+          mark_(std::forward<Mark>(mark)),
+          max_wait_(options.max_wait) {
         [[maybe_unused]] const auto begun = resume();
     }
 
@@ -105,6 +107,7 @@ public:
           last_(std::exchange(other.last_, detail::hybrid_rules::no_word)),
           latest_(other.latest_),
           marked_(other.marked_),
+          max_wait_(other.max_wait_),
           broken_(other.broken_) {}
     hybrid_logical_clock(const hybrid_logical_clock&) = delete;
     hybrid_logical_clock& operator=(const hybrid_logical_clock&) = delete;
@@ -137,22 +140,14 @@ private:
         if (!word.has_value()) [[unlikely]]
             return unexpected(word.error());
         if constexpr (detail::keeps_mark<Mark>) {
-            if (!cover(*word >> 16)) [[unlikely]]
-                return unexpected(clock_error{clock_errc::mark_failed});
+            const auto marked = rules_.move_mark(mark_, *word >> 16, marked_, max_wait_);
+            if (!marked.has_value()) [[unlikely]]
+                return unexpected(marked.error());
+            marked_ = *marked;
         }
         last_ = *word;
         latest_ = rules_.later_of(latest_, now);
         return hybrid_timestamp::from_word(last_);
-    }
-
-    /// Whether timestamps of this millisecond may be issued.
-    constexpr bool cover(std::uint64_t physical) {
-        if (!rules_.is_far_from(physical, marked_)) {
-            const std::uint64_t target = rules_.target_of(physical);
-            if (coterie::detail::raise_mark(mark_, rules_.time_of(target)).has_value())
-                marked_ = target;
-        }
-        return rules_.is_covered(physical, marked_);
     }
 
     detail::hybrid_rules rules_;
@@ -161,6 +156,7 @@ private:
     std::uint64_t last_ = 0;    // what was issued last
     std::uint64_t latest_ = 0;  // the latest reading of the physical clock, in milliseconds
     std::uint64_t marked_ = 0;  // milliseconds below this one are covered by the mark
+    std::chrono::nanoseconds max_wait_;
     std::optional<clock_error> broken_;
 };
 
@@ -169,7 +165,6 @@ private:
 /// As hybrid_logical_clock, but the physical clock is read by several threads. No two calls return the same timestamp.
 /// One thread writes the mark ahead of time while the others go on. If they have reached the old mark, as after a
 /// pause, they wait for that write.
-/// Errors: also mark_busy, if the write takes longer than max_wait.
 /// Complexity: one read of the clock and one compare-exchange. Thread safety: now and receive from any number of
 /// threads.
 /// (Sharing is for the library's tests.)
@@ -338,14 +333,12 @@ expected<void, clock_error> atomic_hybrid_logical_clock<Clock, Mark, Sharing>::c
         if (now >= *deadline) return unexpected(clock_error{clock_errc::mark_busy});
         blocking_sleeper().sleep_for(std::chrono::microseconds(250));
     }
-    if (!is_far()) {
-        const std::uint64_t target = rules_.target_of(physical);
-        if (coterie::detail::raise_mark(mark_, rules_.time_of(target)).has_value()) {
-            marked_.store(target, std::memory_order_release);
-        }
-    }
+    const auto rest = deadline.has_value() ? *deadline - steady_clock::now() : max_wait_;
+    const auto moved =
+        rules_.move_mark(mark_, physical, marked_.load(std::memory_order_acquire), rest);
+    if (moved.has_value()) marked_.store(*moved, std::memory_order_release);
     marking_.release();
-    if (!is_covered()) return unexpected(clock_error{clock_errc::mark_failed});
+    if (!moved.has_value()) return unexpected(moved.error());
     return {};
 }
 

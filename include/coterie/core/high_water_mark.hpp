@@ -106,9 +106,6 @@ constexpr const char* find_bad_mark_ahead(std::chrono::milliseconds mark_ahead) 
     return nullptr;
 }
 
-/// How long a write waits for another writer, unless its caller has a limit of its own.
-inline constexpr std::chrono::seconds longest_mark_wait(10);
-
 /// An inherited `store_at_least` does not count, because it would bypass the `store` of the derived class.
 template <class M>
 concept declares_store_at_least =
@@ -119,8 +116,7 @@ concept declares_store_at_least =
 /// Stores the next mark of a generator. Where the storage can, it keeps the later mark of another generator.
 template <class Mark>
 [[nodiscard]] constexpr expected<void, mark_errc> raise_mark(
-    Mark& mark, sys_milliseconds t,
-    [[maybe_unused]] std::chrono::nanoseconds max_wait = longest_mark_wait) {
+    Mark& mark, sys_milliseconds t, [[maybe_unused]] std::chrono::nanoseconds max_wait) {
     if constexpr (declares_store_at_least<std::remove_cv_t<Mark>>) {
         return mark.store_at_least(t, max_wait);
     } else {

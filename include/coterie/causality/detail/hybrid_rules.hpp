@@ -115,6 +115,26 @@ public:
                                              std::uint64_t marked) const noexcept {
         return physical < marked && marked - physical > ahead_of(physical) / 2;
     }
+
+    /// Moves a mark ahead of `physical`, unless it is far enough. Returns: what is marked then, if that covers `physical`.
+    template <class Mark>
+    [[nodiscard]] constexpr expected<std::uint64_t, clock_error> move_mark(
+        Mark& mark, std::uint64_t physical, std::uint64_t marked,
+        std::chrono::nanoseconds max_wait) const {
+        if (is_far_from(physical, marked)) return marked;
+        // While the old mark lasts, a later call can move it. So this one need not wait for another writer.
+        const bool lasts = is_covered(physical, marked);
+        const std::uint64_t target = target_of(physical);
+        const sys_milliseconds time(std::chrono::milliseconds(static_cast<std::int64_t>(target)));
+        const auto raised =
+            coterie::detail::raise_mark(mark, time, lasts ? std::chrono::nanoseconds(0) : max_wait);
+        if (raised.has_value()) return target;
+        if (lasts) return marked;
+        const bool is_busy = raised.error() == mark_errc::busy;
+        return unexpected(clock_error{is_busy ? clock_errc::mark_busy : clock_errc::mark_failed});
+    }
+
+private:
     /// What to mark next.
     [[nodiscard]] constexpr std::uint64_t target_of(std::uint64_t physical) const noexcept {
         constexpr std::uint64_t most = hybrid_timestamp::max_physical + 1;
@@ -122,11 +142,7 @@ public:
         const std::uint64_t ahead = ahead_of(physical);
         return physical + 1 + (ahead < room ? ahead : room);
     }
-    static constexpr sys_milliseconds time_of(std::uint64_t ms) noexcept {
-        return sys_milliseconds(std::chrono::milliseconds(static_cast<std::int64_t>(ms)));
-    }
 
-private:
     // A restarted clock stays near the old mark until the physical clock gets there. If it wrote the new mark a whole
     // mark_ahead beyond that time, each quick restart would move it further ahead, until other nodes refuse its
     // timestamps. So the lead begins at zero, and grows as the timestamps leave the old mark behind.
