@@ -50,8 +50,10 @@ void add_quorum_row() {
     for (std::size_t i = 0; i < inputs; ++i) {
         responses[i] = bench::element<std::uint64_t>(i) % (1U << replicas);
     }
-    const auto ours = [responses, rule = quorum::majority_of(quorum::node_set::below(replicas))](
-                          std::size_t i) { return rule.is_quorum(quorum::node_set(responses[i])); };
+    const auto ours =
+        [responses, rule = quorum::majority_of(quorum::node_set::below(replicas))](std::size_t i) {
+            return rule.is_quorum(quorum::node_set::from_word(responses[i]));
+        };
     const auto plain = [responses](std::size_t i) {
         return std::bitset<replicas>(responses[i]).count() > replicas / 2;
     };

@@ -107,7 +107,7 @@ bool count_flags(std::uint64_t word) {
 
 void measure_is_quorum(const char* name, const char* floor, const expression& e) {
     measure_ask(name, floor,
-                [e](std::uint64_t word) { return e.is_quorum(quorum::node_set(word)); });
+                [e](std::uint64_t word) { return e.is_quorum(quorum::node_set::from_word(word)); });
 }
 
 [[maybe_unused]] const bool registered = [] {

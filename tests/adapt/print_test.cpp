@@ -211,7 +211,7 @@ TEST_CASE("quorum values print the same text in all four ways") {
     prints(three, "{0, 1, 2}");
     prints(quorum::majority_of(three), "2 of {0, 1, 2}");
     prints(quorum::level_at{quorum::consistency_level::local_one, 1}, "LOCAL_ONE in data centre 1");
-    prints(quorum::level_miss{quorum::node_set(1), quorum::node_set(6)},
+    prints(quorum::level_miss{quorum::node_set::from_word(1), quorum::node_set::from_word(6)},
            "read {0} misses write {1, 2}");
 
     const quorum::findings found = quorum::nrw{3, 4, 1}.diagnose();

@@ -176,14 +176,14 @@ TEST_CASE("quorums are what counting names gives, for every set") {
         const auto size = static_cast<unsigned>(names.size());
         std::size_t wrong = 0;
         for (std::uint64_t word = 0; word < std::uint64_t{1} << size; ++word) {
-            const node_set set(word);
+            const node_set set = node_set::from_word(word);
             const bool is_quorum = agree(c, names, set);
             wrong += quorums.is_commit_quorum(set) != is_quorum;
             wrong += quorums.elections().is_quorum(set) != is_quorum;
             wrong += quorums.commits().is_quorum(set) != is_quorum;
             // Whoever is not in the set refuses, or is not heard.
             for (std::uint64_t other = 0; other <= word; ++other) {
-                const node_set granted(other);
+                const node_set granted = node_set::from_word(other);
                 if (!granted.is_subset_of(set)) continue;
                 const vote_result expected = agree(c, names, granted) ? vote_result::won
                                              : is_quorum              ? vote_result::pending
@@ -215,7 +215,7 @@ TEST_CASE("who elects by one configuration hears of all that was committed by it
             const auto after = quorum_config::of(*to, names).value();
             std::size_t missed = 0;
             for (std::uint64_t word = 0; word < 32; ++word) {
-                const node_set one(word), others = node_set::below(5) - one;
+                const node_set one = node_set::from_word(word), others = node_set::below(5) - one;
                 missed +=
                     before.is_commit_quorum(one) && after.votes(others, one) == vote_result::won;
                 missed +=
@@ -262,11 +262,11 @@ TEST_CASE("a rule says who elects and who commits") {
     CHECK(names[1] == "aa");
     CHECK(quorums.elections().names() == names);
     CHECK(quorums.commits().to_string() == c.commit_rule);
-    CHECK(quorums.votes(node_set(0b011101), {}) == vote_result::won);
-    CHECK(quorums.votes(node_set(0b011011), {}) == vote_result::pending);
-    CHECK(quorums.votes({}, node_set(0b000101)) == vote_result::lost);
-    CHECK(quorums.is_commit_quorum(node_set(0b100001)));
-    CHECK(!quorums.is_commit_quorum(node_set(0b000011)));
+    CHECK(quorums.votes(node_set::from_word(0b011101), {}) == vote_result::won);
+    CHECK(quorums.votes(node_set::from_word(0b011011), {}) == vote_result::pending);
+    CHECK(quorums.votes({}, node_set::from_word(0b000101)) == vote_result::lost);
+    CHECK(quorums.is_commit_quorum(node_set::from_word(0b100001)));
+    CHECK(!quorums.is_commit_quorum(node_set::from_word(0b000011)));
     rng random(test::seed());
     for (int i = 0; i < 1000; ++i) {
         const auto indexes = random_indexes(random, names.size());
@@ -294,7 +294,7 @@ TEST_CASE("no step of a change lets two leaders be elected") {
         CAPTURE(to_string(c), to_string(*next));
         bool can_split = false;
         for (std::uint64_t word = 0; word < 64; ++word) {
-            const node_set set(word);
+            const node_set set = node_set::from_word(word);
             can_split =
                 can_split || (before.votes(set, {}) == vote_result::won &&
                               after.votes(node_set::below(6) - set, {}) == vote_result::won);
@@ -319,7 +319,7 @@ TEST_CASE("a leader asks without an allocation") {
         std::uint64_t committed = 0;
         const auto taken = test::allocations_of([&] {
             committed = quorums.committed(indexes);
-            (void)quorums.votes(node_set(1), node_set(2));
+            (void)quorums.votes(node_set::from_word(1), node_set::from_word(2));
         });
         CHECK(committed == 5);
         CHECK(taken.total == 0);

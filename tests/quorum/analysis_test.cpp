@@ -39,7 +39,8 @@ unsigned resilience_by_trial(const expression& some) {
     unsigned fewest = 64;
     const node_set all = node_set::below(some.node_count());
     for (std::uint64_t word = 0; word <= all.word(); ++word)
-        if (!some.is_quorum(all - node_set(word))) fewest = std::min(fewest, node_set(word).size());
+        if (!some.is_quorum(all - node_set::from_word(word)))
+            fewest = std::min(fewest, node_set::from_word(word).size());
     return fewest - 1;
 }
 

@@ -28,7 +28,7 @@ namespace {
 double by_enumeration(unsigned k, const std::vector<double>& events) {
     double sum = 0;
     for (std::uint64_t word = 0; word < std::uint64_t{1} << events.size(); ++word) {
-        const node_set happened(word);
+        const node_set happened = node_set::from_word(word);
         if (happened.size() < k) continue;
         double p = 1;
         for (std::size_t i = 0; i < events.size(); ++i)

@@ -88,7 +88,7 @@ TEST_CASE("a level is satisfied by the sets that its documentation says") {
     for (const auto& replicas : topologies()) {
         for_each_level(replicas, [&](level_at at) {
             const auto rule = level_rule::numbered_from_zero(replicas, at);
-            const node_set every(sets_of(replicas) - 1);
+            const node_set every = node_set::from_word(sets_of(replicas) - 1);
             REQUIRE(rule.has_value() == satisfies(replicas, at, every));
             if (!rule.has_value()) {
                 REQUIRE(rule.error() == level_errc::too_few_replicas);
@@ -96,7 +96,8 @@ TEST_CASE("a level is satisfied by the sets that its documentation says") {
             }
             REQUIRE(rule->nodes() == every);
             for (std::uint64_t word = 0; word < sets_of(replicas); ++word)
-                REQUIRE(rule->is_quorum(node_set(word)) == satisfies(replicas, at, node_set(word)));
+                REQUIRE(rule->is_quorum(node_set::from_word(word)) ==
+                        satisfies(replicas, at, node_set::from_word(word)));
         });
     }
 }
@@ -113,11 +114,12 @@ TEST_CASE("levels miss each other if and only if two of their sets do", "[slow]"
                 REQUIRE(miss.has_value() == fit);
                 if (!fit) return;
                 // The sets grow with the write's nodes: it is enough to read all that it has not written.
-                const node_set every(sets_of(replicas) - 1);
+                const node_set every = node_set::from_word(sets_of(replicas) - 1);
                 bool some_miss = false;
                 for (std::uint64_t word = 0; word < sets_of(replicas); ++word)
-                    some_miss = some_miss || (satisfies(replicas, write, node_set(word)) &&
-                                              satisfies(replicas, read, every - node_set(word)));
+                    some_miss =
+                        some_miss || (satisfies(replicas, write, node_set::from_word(word)) &&
+                                      satisfies(replicas, read, every - node_set::from_word(word)));
                 REQUIRE(miss->has_value() == some_miss);
                 if (!some_miss) return;
                 REQUIRE(satisfies(replicas, read, (*miss)->read));
@@ -136,7 +138,7 @@ TEST_CASE("pairs of levels in one data centre") {
     CHECK(judge(single, level::two, level::two) == level_verdict::everywhere);
     CHECK(judge(single, level::three, level::one) == level_verdict::everywhere);
     CHECK(find_miss(single, {level::one, 0}, {level::two, 0}).value() ==
-          level_miss{node_set(0b001), node_set(0b110)});
+          level_miss{node_set::from_word(0b001), node_set::from_word(0b110)});
 }
 
 TEST_CASE("wrong claim: READ ALL and WRITE QUORUM are not strong") {
@@ -147,7 +149,7 @@ TEST_CASE("wrong claim: READ ALL and WRITE QUORUM are not strong") {
 TEST_CASE("wrong claim: LOCAL_QUORUM on both sides is strong") {
     CHECK(judge(pair, level::local_quorum, level::local_quorum) == level_verdict::one_datacenter);
     CHECK(find_miss(pair, {level::local_quorum, 0}, {level::local_quorum, 1}).value() ==
-          level_miss{node_set(0b000011), node_set(0b011000)});
+          level_miss{node_set::from_word(0b000011), node_set::from_word(0b011000)});
     CHECK(find_miss(pair, {level::local_quorum, 1}, {level::local_quorum, 1}).value() ==
           std::nullopt);
     CHECK(judge(pair, level::local_quorum, level::quorum) == level_verdict::nowhere);

@@ -31,7 +31,7 @@ TEST_CASE("operators mean one of and all of") {
     CHECK(rows.names() == std::vector<std::string>{"a", "b", "c", "d"});
     CHECK(rows.to_string() == "a * b + c * d");
     for (std::uint64_t word = 0; word < 16; ++word)
-        CHECK(rows.is_quorum(node_set(word)) == ((word & 3) == 3 || (word & 12) == 12));
+        CHECK(rows.is_quorum(node_set::from_word(word)) == ((word & 3) == 3 || (word & 12) == 12));
     CHECK(((a + b) * (c + d)).to_string() == "(a + b) * (c + d)");
     CHECK((a * b * a).names().size() == 2);
     CHECK(rows.find("c") == 2);
@@ -41,9 +41,9 @@ TEST_CASE("operators mean one of and all of") {
 // clang cannot make constants of the strings of libstdc++ 12.
 #if COTERIE_DETAIL_CONSTEXPR_CONTAINERS && !defined(__clang__)
 TEST_CASE("an expression is a constant where it is asked for in one") {
-    static_assert((expression("a") * expression("b")).is_quorum(node_set(3)));
-    static_assert(!(expression("a") * expression("b")).is_quorum(node_set(1)));
-    static_assert((expression("a") * expression("b")).dual().is_quorum(node_set(1)));
+    static_assert((expression("a") * expression("b")).is_quorum(node_set::from_word(3)));
+    static_assert(!(expression("a") * expression("b")).is_quorum(node_set::from_word(1)));
+    static_assert((expression("a") * expression("b")).dual().is_quorum(node_set::from_word(1)));
 }
 #endif
 
@@ -65,7 +65,7 @@ TEST_CASE("choose takes any k of its members") {
         for (unsigned k = 1; k <= n; ++k) {
             const expression some = quorum::choose(k, nodes).value();
             for (std::uint64_t word = 0; word < std::uint64_t{1} << n; ++word)
-                CHECK(some.is_quorum(node_set(word)) ==
+                CHECK(some.is_quorum(node_set::from_word(word)) ==
                       (static_cast<unsigned>(std::popcount(word)) >= k));
         }
         CHECK(quorum::majority(nodes).value() == quorum::choose(n / 2 + 1, nodes).value());
@@ -80,8 +80,8 @@ TEST_CASE("weights add up to the threshold") {
     const unsigned weights[] = {3, 1, 2, 1};
     for (std::uint64_t word = 0; word < 16; ++word) {
         unsigned sum = 0;
-        for (const unsigned node : node_set(word)) sum += weights[node];
-        CHECK(votes.is_quorum(node_set(word)) == (sum >= 4));
+        for (const unsigned node : node_set::from_word(word)) sum += weights[node];
+        CHECK(votes.is_quorum(node_set::from_word(word)) == (sum >= 4));
     }
 }
 
@@ -113,7 +113,8 @@ TEST_CASE("an expression meets its dual, and the dual is all that meets it") {
         CHECK(dual.dual() == some);
         const node_set all = node_set::below(count);
         for (std::uint64_t word = 0; word < std::uint64_t{1} << count; ++word)
-            CHECK(dual.is_quorum(node_set(word)) == !some.is_quorum(all - node_set(word)));
+            CHECK(dual.is_quorum(node_set::from_word(word)) ==
+                  !some.is_quorum(all - node_set::from_word(word)));
     }
 }
 
@@ -130,22 +131,22 @@ TEST_CASE("many words say what one word says") {
     for (int round = 0; round < 200; ++round) {
         const expression some = test::random_expression(random, 40, {true, false});
         const std::uint64_t word = random();
-        CHECK(some.is_quorum(node_set(word)) == some.is_quorum(std::vector{word}));
+        CHECK(some.is_quorum(node_set::from_word(word)) == some.is_quorum(std::vector{word}));
     }
     const expression majority = quorum::majority(quorum::numbered_nodes("n", 101)).value();
     CHECK(majority.is_quorum(std::vector{(std::uint64_t{1} << 51) - 1, std::uint64_t{0}}));
     CHECK(
         majority.is_quorum(std::vector{std::uint64_t{0x7FFF} << 49, (std::uint64_t{1} << 36) - 1}));
     CHECK_FALSE(majority.is_quorum(std::vector{(std::uint64_t{1} << 50) - 1, std::uint64_t{0}}));
-    CHECK_FALSE(majority.is_quorum(node_set((std::uint64_t{1} << 50) - 1)));
+    CHECK_FALSE(majority.is_quorum(node_set::from_word((std::uint64_t{1} << 50) - 1)));
 }
 
 TEST_CASE("over other nodes an expression keeps its meaning") {
     const expression moved = (a * b + c).over({"x", "c", "b", "a"});
     CHECK(moved.node_count() == 4);
-    CHECK(moved.is_quorum(node_set(0b0010)));
-    CHECK(moved.is_quorum(node_set(0b1100)));
-    CHECK_FALSE(moved.is_quorum(node_set(0b1001)));
+    CHECK(moved.is_quorum(node_set::from_word(0b0010)));
+    CHECK(moved.is_quorum(node_set::from_word(0b1100)));
+    CHECK_FALSE(moved.is_quorum(node_set::from_word(0b1001)));
     CHECK(moved.to_string() == "a * b + c");
 }
 
@@ -167,7 +168,8 @@ TEST_CASE("a tree is its root with one side, or both sides") {
         (n[0] * (left + right) + left * right).over(quorum::majority(n)->names());
     const expression made = quorum::tree(n)->over(spelled.names());
     for (std::uint64_t word = 0; word < 128; ++word)
-        CHECK(made.is_quorum(node_set(word)) == spelled.is_quorum(node_set(word)));
+        CHECK(made.is_quorum(node_set::from_word(word)) ==
+              spelled.is_quorum(node_set::from_word(word)));
 
     const expression ternary = quorum::tree(quorum::numbered_nodes("n", 4), 3).value();
     CHECK(ternary.to_string() == "weighted(3, n0: 2, n1: 1, n2: 1, n3: 1)");

@@ -19,7 +19,7 @@ using coterie::quorum::node_set;
 static_assert(std::forward_iterator<node_set::iterator>);
 static_assert(sizeof(node_set) == 8);
 static_assert(node_set::below(0).empty() && node_set::below(64).size() == 64);
-static_assert(node_set::below(5) == node_set(0b11111));
+static_assert(node_set::below(5) == node_set::from_word(0b11111));
 
 namespace {
 
@@ -53,7 +53,7 @@ TEST_CASE("a set of nodes does what a std::set does") {
 TEST_CASE("union, intersection, difference and subset, of all pairs of sets of four nodes") {
     for (std::uint64_t a = 0; a < 16; ++a) {
         for (std::uint64_t b = 0; b < 16; ++b) {
-            const node_set x(a), y(b);
+            const node_set x = node_set::from_word(a), y = node_set::from_word(b);
             for (unsigned node = 0; node < 5; ++node) {
                 REQUIRE((x | y).contains(node) == (x.contains(node) || y.contains(node)));
                 REQUIRE((x & y).contains(node) == (x.contains(node) && y.contains(node)));
@@ -78,6 +78,6 @@ TEST_CASE("the last node is a node like the others") {
 
 TEST_CASE("a set of nodes as text") {
     CHECK(to_string(node_set()) == "{}");
-    CHECK(to_string(node_set(0b100)) == "{2}");
-    CHECK(to_string(node_set(0b10'0000'0001)) == "{0, 9}");
+    CHECK(to_string(node_set::from_word(0b100)) == "{2}");
+    CHECK(to_string(node_set::from_word(0b10'0000'0001)) == "{0, 9}");
 }

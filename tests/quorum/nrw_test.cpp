@@ -64,7 +64,7 @@ static_assert(length_of_first(claimed_strong) == missed_write.size());
 std::vector<node_set> sets_of(unsigned n, unsigned size) {
     std::vector<node_set> all;
     for (std::uint64_t word = 0; word < std::uint64_t{1} << n; ++word)
-        if (node_set(word).size() == size) all.emplace_back(word);
+        if (node_set::from_word(word).size() == size) all.push_back(node_set::from_word(word));
     return all;
 }
 

@@ -62,8 +62,10 @@ TEST_CASE(
     CHECK(report.under_partition() == choice::consistency);
     CHECK(report.otherwise() == choice::consistency);
     REQUIRE(report.cuts().size() == 1);
-    CHECK(report.cuts()[0].first == side{node_set(0b1), node_set(0b00111), true, true});
-    CHECK(report.cuts()[0].second == side{node_set(0b10), node_set(0b11000), false, false});
+    CHECK(report.cuts()[0].first ==
+          side{node_set::from_word(0b1), node_set::from_word(0b00111), true, true});
+    CHECK(report.cuts()[0].second ==
+          side{node_set::from_word(0b10), node_set::from_word(0b11000), false, false});
     CHECK(report.latencies() ==
           std::vector<zone_latency>{{delay(.5), delay(.5), delay(.5)}, {80ms, 80ms, delay(.5)}});
     CHECK(to_string(report) ==

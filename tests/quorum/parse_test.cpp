@@ -65,7 +65,7 @@ TEST_CASE("what is printed is read again") {
 TEST_CASE("names that are given number the nodes") {
     const expression moved = parse("b * a", {"a", "b", "c"}).value();
     CHECK(moved.node_count() == 3);
-    CHECK(moved.is_quorum(quorum::node_set(3)));
+    CHECK(moved.is_quorum(quorum::node_set::from_word(3)));
     CHECK(parse("a * x", {"a", "b"}).error() == syntax_error{syntax_errc::unknown_node, 4});
     CHECK(parse("a", {}).error() == syntax_error{syntax_errc::unknown_node, 0});
 }

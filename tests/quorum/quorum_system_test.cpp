@@ -134,5 +134,5 @@ TEST_CASE("nodes that stand on one side only are numbered last") {
     const auto system = quorum_system::make(b * a, a + b * c);
     REQUIRE(system.has_value());
     CHECK(system->names() == names{"b", "a", "c"});
-    CHECK(system->writes().is_quorum(node_set(0b101)));
+    CHECK(system->writes().is_quorum(node_set::from_word(0b101)));
 }

@@ -56,7 +56,7 @@ inline expression random_expression(rng& random, unsigned count, expression_kind
 inline std::vector<node_set> all_quorums(const expression& e) {
     std::vector<node_set> found;
     for (std::uint64_t word = 0; word < std::uint64_t{1} << e.node_count(); ++word)
-        if (e.is_quorum(node_set(word))) found.emplace_back(word);
+        if (e.is_quorum(node_set::from_word(word))) found.push_back(node_set::from_word(word));
     return found;
 }
 

@@ -28,7 +28,7 @@ using quorum::node_set;
 inline bool survives(const expression& e, node_set set, unsigned failures) {
     for (std::uint64_t lost = set.word();; lost = (lost - 1) & set.word()) {
         if (static_cast<unsigned>(std::popcount(lost)) <= failures &&
-            !e.is_quorum(set - node_set(lost)))
+            !e.is_quorum(set - node_set::from_word(lost)))
             return false;
         if (lost == 0) return true;
     }
@@ -38,7 +38,7 @@ inline bool survives(const expression& e, node_set set, unsigned failures) {
 inline std::vector<node_set> quorums(const expression& e, unsigned failures) {
     std::vector<node_set> found;
     for (std::uint64_t word = 1; word < std::uint64_t{1} << e.node_count(); ++word) {
-        const node_set set(word);
+        const node_set set = node_set::from_word(word);
         if (!e.is_quorum(set)) continue;
         bool keep = failures > 0 ? survives(e, set, failures) : true;
         for (const unsigned node : set) {

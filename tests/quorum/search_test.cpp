@@ -36,7 +36,7 @@ names first(std::size_t count) {
 std::vector<bool> truth_table(const quorum::expression& e) {
     std::vector<bool> table;
     for (std::uint64_t word = 0; word < std::uint64_t{1} << e.node_count(); ++word)
-        table.push_back(e.is_quorum(quorum::node_set(word)));
+        table.push_back(e.is_quorum(quorum::node_set::from_word(word)));
     return table;
 }
 

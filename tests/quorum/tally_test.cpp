@@ -36,7 +36,7 @@ verdict known_by_trying(const Rule& rule, node_set asked, node_set answered, nod
     if (rule.is_quorum(answered)) return verdict::reached;
     const node_set open = asked - answered - failed;
     for (std::uint64_t word = 0; word < 256; ++word) {
-        const node_set more(word);
+        const node_set more = node_set::from_word(word);
         if (more.is_subset_of(open) && rule.is_quorum(answered | more)) return verdict::possible;
     }
     return verdict::impossible;
@@ -72,7 +72,8 @@ void check_rule(const Rule& rule, node_set asked, std::mt19937_64& random) {
 
 struct grid_2x3 {
     [[nodiscard]] static bool is_quorum(node_set s) {
-        return node_set(0b000111).is_subset_of(s) || node_set(0b111000).is_subset_of(s);
+        return node_set::from_word(0b000111).is_subset_of(s) ||
+               node_set::from_word(0b111000).is_subset_of(s);
     }
 };
 
@@ -81,8 +82,8 @@ struct grid_2x3 {
 TEST_CASE("the verdict is the earliest that can be known, whatever the rule") {
     std::mt19937_64 random(coterie::test::seed());
     for (int round = 0; round < 2000; ++round) {
-        const node_set asked(random() % 256);
-        const node_set known(random() % 256);
+        const node_set asked = node_set::from_word(random() % 256);
+        const node_set known = node_set::from_word(random() % 256);
         std::vector<node_weight> weights;
         weights.reserve(known.size());
         for (const unsigned node : known)
@@ -103,7 +104,7 @@ TEST_CASE("an expression is a rule, and need not be copied for it") {
     STATIC_REQUIRE(sizeof(tally<rule_ref<expression>>) == 4 * sizeof(std::uint64_t));
     std::mt19937_64 random(coterie::test::seed());
     for (int round = 0; round < 500; ++round) {
-        const node_set asked(random() % 64);
+        const node_set asked = node_set::from_word(random() % 64);
         check_rule(rule_ref(grid), asked, random);
         check_rule(both_of{rule_ref(grid), votes}, asked, random);
     }
@@ -118,7 +119,7 @@ TEST_CASE("a majority is known to be out of reach with the failure that makes it
 }
 
 TEST_CASE("the word of strangers and repeated words count nothing") {
-    tally votes(count_of{2, node_set::below(64)}, node_set(0b111));
+    tally votes(count_of{2, node_set::below(64)}, node_set::from_word(0b111));
     CHECK(votes.answered(5) == verdict::possible);
     CHECK(votes.answered(64) == verdict::possible);
     CHECK(votes.answered(1U << 31) == verdict::possible);
@@ -130,7 +131,8 @@ TEST_CASE("the word of strangers and repeated words count nothing") {
 }
 
 TEST_CASE("a joint quorum needs both majorities") {
-    const node_set old_members(0b00111), new_members(0b11100);
+    const node_set old_members = node_set::from_word(0b00111),
+                   new_members = node_set::from_word(0b11100);
     const both_of joint{majority_of(old_members), majority_of(new_members)};
     tally votes(joint, old_members | new_members);
     CHECK(votes.answered(0) == verdict::possible);

@@ -33,13 +33,22 @@ public:
     /// Makes an empty set.
     constexpr node_set() noexcept = default;
 
-    /// Makes a set of the bits of `word` that are set.
-    constexpr explicit node_set(std::uint64_t word) noexcept : word_(word) {}
+    /// Refuses a number, which could mean one node, a count or a mask.
+    // clang-format off: compilers quote this line in their error
+    explicit node_set(std::uint64_t) = delete;  // Write node_set::of({3}), node_set::below(3) or node_set::from_word(mask).
+    // clang-format on
+
+    /// Returns the set of the bits of `word` that are set.
+    [[nodiscard]] static constexpr node_set from_word(std::uint64_t word) noexcept {
+        node_set set;
+        set.word_ = word;
+        return set;
+    }
 
     /// Returns the nodes 0 to n - 1. Requires: n <= 64.
     [[nodiscard]] static constexpr node_set below(unsigned n) {
         COTERIE_ASSERT(n <= max_nodes);
-        return n == 0 ? node_set() : node_set(~std::uint64_t{0} >> (max_nodes - n));
+        return n == 0 ? node_set() : from_word(~std::uint64_t{0} >> (max_nodes - n));
     }
 
     /// Returns the nodes with these numbers: `node_set::of({1, 2, 3})`. Requires: each is below 64.
@@ -86,13 +95,13 @@ public:
 
     /// Returns the nodes in either set (|), in both (&), or only in the first (-).
     friend constexpr node_set operator|(node_set a, node_set b) noexcept {
-        return node_set(a.word_ | b.word_);
+        return from_word(a.word_ | b.word_);
     }
     friend constexpr node_set operator&(node_set a, node_set b) noexcept {
-        return node_set(a.word_ & b.word_);
+        return from_word(a.word_ & b.word_);
     }
     friend constexpr node_set operator-(node_set a, node_set b) noexcept {
-        return node_set(a.word_ & ~b.word_);
+        return from_word(a.word_ & ~b.word_);
     }
 
     friend constexpr bool operator==(node_set, node_set) noexcept = default;

@@ -322,7 +322,7 @@ constexpr pacelc pacelc::judge_zones(const Read& reads, const Write& writes, boo
     const node_set zones = node_set::below(static_cast<unsigned>(net.zones()));
     // The first side is the one with zone 0, so that each partition comes once.
     for (std::uint64_t word = 1; word < zones.word(); word += 2) {
-        const node_set first(word);
+        const node_set first = node_set::from_word(word);
         report.cuts_.push_back({detail::side_of(first, reads, writes, net),
                                 detail::side_of(zones - first, reads, writes, net)});
     }

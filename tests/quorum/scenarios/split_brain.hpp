@@ -217,9 +217,9 @@ private:
     }
 
     [[nodiscard]] quorum::count_of rule() const {
-        return design_.quorum
-                   ? quorum::majority_of(everyone_)
-                   : quorum::count_of{1, quorum::node_set(std::uint64_t{1} << self_.id())};
+        return design_.quorum ? quorum::majority_of(everyone_)
+                              : quorum::count_of{
+                                    1, quorum::node_set::from_word(std::uint64_t{1} << self_.id())};
     }
 
     void receive(trace::node_id from, const message& m) {
