@@ -50,6 +50,7 @@ public:
     // clang-format on
 
 private:
+    friend class node_list;
     friend struct std::hash<node_index>;
 
     std::uint64_t name_hash_ = 0;
@@ -57,7 +58,6 @@ private:
 };
 
 /// A list of nodes that a ring or table holds. Like a span, it and its iterators are valid as long as that one is.
-// A ring has many lists, so it stores only positions. They take a quarter of the memory of indexes.
 class node_list {
 public:
     /// A random-access iterator.
@@ -68,6 +68,7 @@ public:
     node_list(std::span<const node_index> all, std::span<const std::uint32_t> positions) noexcept
         : all_(all.data()), positions_(positions) {}
 
+    /// Returns an iterator over the nodes, in the order of the list.
     [[nodiscard]] iterator begin() const noexcept;
     [[nodiscard]] iterator end() const noexcept;
     /// Returns the number of nodes.
@@ -78,8 +79,11 @@ public:
     /// Returns the last node. Requires: there is one.
     [[nodiscard]] const node_index& back() const noexcept { return all_[positions_.back()]; }
     /// Returns a node. Requires: i < size().
-    [[nodiscard]] const node_index& operator[](std::size_t i) const noexcept {
-        return all_[positions_[i]];
+    [[nodiscard]] node_index operator[](std::size_t i) const noexcept {
+        node_index index = all_[positions_[i]];
+        // It has this position already. But now the caller's next read need not wait for that of the index.
+        index.sorted_position_ = positions_[i];
+        return index;
     }
     /// Returns the first nodes. Requires: count <= size().
     [[nodiscard]] node_list first(std::size_t count) const noexcept {
@@ -90,6 +94,7 @@ public:
 
 private:
     const node_index* all_ = nullptr;
+    // A ring has many lists, so it stores only positions. They take a quarter of the memory of indexes.
     std::span<const std::uint32_t> positions_;
 };
 
@@ -121,7 +126,9 @@ public:
     }
 
     /// Returns true if the table has this node. One of another ring may have left, or not yet joined.
-    [[nodiscard]] bool contains(node_index n) const noexcept { return find(n) != size(); }
+    [[nodiscard]] bool contains(node_index n) const noexcept {
+        return is_in_place(n) || std::ranges::find(indexes_, n) != indexes_.end();
+    }
     /// Returns the index of each node.
     [[nodiscard]] const std::vector<node_index>& indexes() const noexcept { return indexes_; }
 
@@ -139,18 +146,17 @@ public:
     friend bool operator==(const node_table&, const node_table&) = default;
 
 private:
-    /// Returns the position of a node here, or size().
-    [[nodiscard]] std::size_t find(node_index n) const noexcept {
-        const std::size_t guess = n.sorted_position();
-        if (guess < indexes_.size() && indexes_[guess] == n) [[likely]]
-            return guess;
-        return static_cast<std::size_t>(std::ranges::find(indexes_, n) - indexes_.begin());
+    [[nodiscard]] bool is_in_place(node_index n) const noexcept {
+        return n.sorted_position() < indexes_.size() && indexes_[n.sorted_position()] == n;
     }
     [[nodiscard]] std::size_t position_of(node_index n) const noexcept {
-        const std::size_t position = find(n);
-        COTERIE_ASSERT(position < indexes_.size() &&
+        return is_in_place(n) ? n.sorted_position() : search(n);
+    }
+    [[nodiscard, gnu::cold, gnu::noinline]] std::size_t search(node_index n) const noexcept {
+        const auto found = std::ranges::find(indexes_, n);
+        COTERIE_ASSERT(found != indexes_.end() &&
                        "this ring lacks the node: ask nodes().contains(index) first");
-        return position;
+        return static_cast<std::size_t>(found - indexes_.begin());
     }
 
     std::vector<node_index> indexes_;
