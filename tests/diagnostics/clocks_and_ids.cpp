@@ -60,7 +60,7 @@ void omitted_marks(id::static_lease worker, any_environment erased, manual_clock
 
 void lease_that_never_expires() {
     id::renewable_lease lease({.worker = 3});
-    const id::snowflake_generator<id::layouts::twitter, system_clock, id::renewable_lease&> leased(lease);  // error: pass no_mark() as the mark
+    const id::snowflake_generator<id::layouts::twitter, filtered_clock<coarse_clock>, id::renewable_lease&> leased(lease);  // error: pass no_mark() as the mark
 }
 
 void copies(manual_clock& clock, manual_steady_clock& steady, seeded_entropy& entropy, memory_mark& mark,
