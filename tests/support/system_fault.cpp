@@ -8,9 +8,9 @@
 
 #include <atomic>
 #include <cerrno>
-#include <csignal>
 #include <cstdarg>
 #include <cstddef>
+#include <cstdlib>
 #include <string_view>
 
 namespace coterie::test {
@@ -26,7 +26,7 @@ bool is_to_fail(const char* function) noexcept {
     if (!current_plan.function.empty() && current_plan.function != function) return false;
     const std::size_t call = covered_calls++;
     if (call < current_plan.after || call - current_plan.after >= current_plan.times) return false;
-    if (current_plan.kills) std::raise(SIGKILL);
+    if (current_plan.kills) std::_Exit(1);
     failed_function = function;
     errno = current_plan.error;
     return true;
