@@ -96,6 +96,15 @@ TEST_CASE("the replicas are a range whose iterators outlive it") {
     CHECK(ring.replicas_of_key(17).back() == expected.back());
 }
 
+TEST_CASE("a vector of the replicas outlives their ring") {
+    auto ring = hash_ring::make(servers_up_to(9)).value();
+    const std::string owner = ring.nodes()[ring.owner_of_key(17)].name;
+    const std::vector<node_index> before = ring.replicas_of_key(17);
+    ring = hash_ring::make(servers_up_to(10)).value();
+    REQUIRE(before.size() == 3);
+    CHECK(ring.nodes()[before[0]].name == owner);
+}
+
 TEST_CASE("the nodes of a ring make another ring") {
     const auto nine = hash_ring::make(servers_up_to(9)).value();
     CHECK(hash_ring::make(nine.nodes()).value() == nine);

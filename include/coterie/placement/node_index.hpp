@@ -92,6 +92,9 @@ public:
         return shorter;
     }
 
+    /// Returns a copy, which can outlive the ring.
+    operator std::vector<node_index>() const;  // NOLINT(google-explicit-constructor)
+
 private:
     const node_index* all_ = nullptr;
     // A ring has many lists, so it stores only positions. They take a quarter of the memory of indexes.
@@ -209,6 +212,7 @@ inline node_list::iterator node_list::begin() const noexcept { return {all_, pos
 inline node_list::iterator node_list::end() const noexcept {
     return {all_, positions_.data() + positions_.size()};
 }
+inline node_list::operator std::vector<node_index>() const { return {begin(), end()}; }
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::placement
 
