@@ -42,9 +42,12 @@ namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
 /// The state of a machine's clock.
 enum class clock_status : std::uint8_t {
-    unknown,           ///< nothing is known about the error of the clock
-    not_synchronised,  ///< the kernel says that no daemon sets the clock
-    synchronised,      ///< the true time is within the bounds
+    /// Nothing is known about the error, as outside Linux or where adjtimex is not allowed. To do: use a hybrid clock.
+    unknown,
+    /// The kernel says that no daemon sets the clock. To do: start a time daemon, and check `kernel_clock_options::rule`.
+    not_synchronised,
+    /// The true time is within the bounds. No call fails with this status. To do: nothing.
+    synchronised,
     /// The daemon seems to write no error of its own, as systemd-timesyncd and phc2sys do. The kernel's error is then only
     /// the drift since the last update, which is no bound. To do: set `kernel_clock_options::additional_error`.
     drift_only,
