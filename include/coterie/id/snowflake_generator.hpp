@@ -486,10 +486,9 @@ private:
     detail::offered_leases offered_;
     long process_ = coterie::detail::process_id();  // that called adopt last
     // These two are atomic because `take_over_mark` raises them while other threads make ids.
-    std::atomic<std::uint64_t> floor_{0};  // no number below it is made
-    std::atomic<std::uint64_t> resumed_{
-        0};           // the unit that the mark or the lease made it begin with
-    cell marked_{0};  // units below this one are covered by the mark
+    std::atomic<std::uint64_t> floor_{0};    // no number below it is made
+    std::atomic<std::uint64_t> resumed_{0};  // the first unit that the mark and lease allow
+    cell marked_{0};                         // units below this one are covered by the mark
     Sharing::lock marking_;
     // Where next_ points if the clock turns out not to be the machine's.
     std::atomic<std::uint64_t> own_word_{0};
