@@ -87,9 +87,8 @@ class Api:
 
     def compound(self, element: Element) -> Entry | None:
         kind, name = element.attrib["kind"], code(element.find("compoundname"))
-        # Specialisations add no name, except that of `callback`, which has all its members. That of
-        # `retry_environment` has a warning.
-        if "<" in name and not name.startswith(("coterie::callback<", "coterie::retry::retry_environment<")):
+        # Specialisations add no name, except that of `callback`, which has all its members.
+        if "<" in name and not name.startswith("coterie::callback<"):
             return None
         name = name.rpartition("::")[2]
         if kind == "concept":

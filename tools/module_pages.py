@@ -9,7 +9,7 @@ ENTRY_HEADERS = {
     "causality": "replica_id version_vector vector_clock lamport_clock hybrid_logical_clock",
     "crdt": "g_counter pn_counter or_counter or_set lww_register mv_register or_map lww_map fields update envelope",
     "quorum": "nrw tally consistency_level pbs quorum_system",
-    "retry": "retry_policy retry_call pipeline circuit_breaker token_bucket idempotency_table",
+    "retry": "retry_policy retry_state pipeline circuit_breaker token_bucket idempotency_table",
     "placement": "hash_ring rendezvous jump_hash",
     "consensus": "replicated raft restore",
     "membership": "swim heartbeat_monitor split_brain_resolver",

@@ -28,9 +28,11 @@ std::string fetch() {
 
 int main() {
     try {
-        // Only the exception `unavailable` causes a retry.
-        const retry::retry_policy policy{.max_attempts = 5};
-        const std::string page = adapt::retry_on<unavailable>(policy, fetch);
+        // Only the exception `unavailable` causes a retry. It can follow a request
+        // that has run, so it is ambiguous, and only an idempotent call is retried.
+        const retry::retry_policy policy{.max_attempts = 5, .is_idempotent = true};
+        const std::string page =
+            adapt::retry_on<unavailable>(policy, fetch, retry::error_class::ambiguous);
         std::puts(page.c_str());
     } catch (const std::exception& error) {
         // This is the exception of the last attempt.

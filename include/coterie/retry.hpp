@@ -33,7 +33,6 @@
 #include <coterie/retry/retry_after.hpp>
 #include <coterie/retry/retry_async.hpp>
 #include <coterie/retry/retry_budget.hpp>
-#include <coterie/retry/retry_call.hpp>
 #include <coterie/retry/retry_counters.hpp>
 #include <coterie/retry/retry_policy.hpp>
 #include <coterie/retry/retry_state.hpp>

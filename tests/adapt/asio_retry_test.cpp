@@ -56,6 +56,19 @@ using std::chrono::milliseconds;
 
 namespace {
 
+struct http_status {
+    int code;
+};
+
+}  // namespace
+
+template <>
+struct coterie::retry::result_traits<http_status> {
+    static http_status refused(gate_kind by) { return {by == refused_by_deadline ? 408 : 429}; }
+};
+
+namespace {
+
 #ifdef COTERIE_BOOST_ASIO
 namespace net = boost::asio;
 using net_error = boost::system::system_error;
@@ -70,7 +83,9 @@ constexpr policy patient{.backoff = {hours(24)}, .max_attempts = 3};
 
 struct event_log : retry::no_observer {
     void on_error(const std::exception& e, retry::failed_attempt) { events.emplace_back(e.what()); }
-    void on_error(int status, retry::failed_attempt) { events.push_back(std::to_string(status)); }
+    void on_error(http_status s, retry::failed_attempt) {
+        events.push_back(std::to_string(s.code));
+    }
     void on_stop(unsigned, error_class, retry::stop_reason r) { events.emplace_back(describe(r)); }
     std::vector<std::string> events;
 };
@@ -80,7 +95,8 @@ using strings = std::vector<std::string>;
 /// Runs one coroutine, with a breaker and an observer for its calls.
 struct service {
     void start(net::awaitable<void> task) {
-        const auto done = [this](const std::exception_ptr& thrown) {
+        const auto done = [this](const std::exception_ptr& ended_with) {
+            thrown = ended_with;
             try {
                 if (thrown) std::rethrow_exception(thrown);
                 outcome = "returned";
@@ -118,6 +134,7 @@ struct service {
     net::cancellation_signal signal;
     net::io_context io;
     std::string outcome;
+    std::exception_ptr thrown;
 };
 
 /// An operation that throws a number of times, and may wait for a day first.
@@ -132,7 +149,7 @@ struct throwing {
     }
 };
 
-using reply = std::expected<std::unique_ptr<int>, int>;
+using reply = std::expected<std::unique_ptr<int>, http_status>;
 
 /// The same with std::expected. It ignores the error of its wait.
 struct returning {
@@ -145,7 +162,8 @@ struct returning {
             adapt::detail::asio_error_code ignored;
             co_await timer.async_wait(net::redirect_error(net::use_awaitable, ignored));
         }
-        if (a.number <= failures) co_return std::unexpected(500 + static_cast<int>(a.number));
+        if (a.number <= failures)
+            co_return std::unexpected(http_status{500 + static_cast<int>(a.number)});
         co_return std::make_unique<int>(7);
     }
 };
@@ -155,18 +173,12 @@ net::awaitable<void> call(service& s, policy p, throwing operation) {
 }
 
 net::awaitable<void> call(service& s, policy p, returning operation) {
-    const auto classify = [](int status) {
-        return status == 502 ? error_class::ambiguous : error_class::transient;
+    const auto classify = [](http_status status) {
+        return status.code == 502 ? error_class::ambiguous : error_class::transient;
     };
     const auto result = co_await adapt::async_retry(p, operation, classify, s.options);
-    if (result) {
-        s.log.events.push_back("value " + std::to_string(**result));
-        co_return;
-    }
-    const auto& [last, reason, attempts, may_be_done] = result.error();
-    s.log.events.push_back((last.error ? std::to_string(*last.error) : describe(last.refused_by)) +
-                           " after " + std::to_string(attempts) + ": " + describe(reason) +
-                           (may_be_done ? "?" : ""));
+    s.log.events.push_back(result ? "value " + std::to_string(**result)
+                                  : "error " + std::to_string(result.error().code));
 }
 
 namespace calls = test::calls;
@@ -242,7 +254,7 @@ net::awaitable<void> suspend() {
     co_await timer.async_wait(net::use_awaitable);
 }
 
-/// Plays the random scripts with `call(player, operation, options)`, which returns a coroutine.
+/// Plays the random scripts with `call(player, operation, options)`, which returns a coroutine that throws its error.
 ///
 /// A backoff in a test_environment does not suspend, so no cancellation can arrive in it. The scenarios cover that.
 void check_asio_scripts(const auto& respond_to, const auto& call) {
@@ -255,6 +267,17 @@ void check_asio_scripts(const auto& respond_to, const auto& call) {
         if (played.cancelled == scripts::cancellation::in_flight) {
             CHECK(was_aborted);
             CHECK(played.report.reason == retry::stop_reason::cancelled);
+        }
+        try {
+            if (s.thrown) std::rethrow_exception(s.thrown);
+            return std::errc();
+        } catch (const std::system_error& e) {
+            return std::errc(e.code().value());
+        } catch (const adapt::call_refused&) {
+            return std::errc::timed_out;
+        } catch (...) {
+            // Boost has an exception of its own.
+            return was_aborted ? std::errc::operation_canceled : std::errc::not_supported;
         }
     });
 }
@@ -272,7 +295,7 @@ net::awaitable<void> hang_until_timeout(retry::attempt a) {
 
 template <class Operation>
 concept is_for_retry_on =
-    requires(Operation operation) { adapt::retry_on<std::exception>(quick, operation); };
+    requires(Operation operation) { adapt::retry_on<net_error>(quick, operation); };
 
 // It would return the coroutine before that has started, and count a success.
 static_assert(!is_for_retry_on<throwing> && is_for_retry_on<int (*)()>);
@@ -310,20 +333,20 @@ TEST_CASE("async_retry follows the model on random scripts") {
     check_asio_scripts(
         respond_to,
         [](scripts::player& played, auto operation, auto options) -> net::awaitable<void> {
-            const auto result = co_await adapt::async_retry(played.env, played.policy, operation,
-                                                            adapt::by_error_code, options);
-            played.check_result(result);
+            const auto result =
+                co_await adapt::async_retry(played.env, played.policy, operation, options);
+            if (!result) throw std::system_error(result.error());
         });
 }
 
-TEST_CASE("async_retry_on by the error code follows the model on random scripts") {
+TEST_CASE("async_retry_on follows the model on random scripts") {
     const auto respond_to = [](scripts::player& played, retry::attempt a) -> net::awaitable<void> {
         co_await suspend();
         played.respond_or_throw(a);
     };
     check_asio_scripts(respond_to, [](scripts::player& played, auto operation, auto options) {
         return adapt::async_retry_on<std::system_error>(played.env, played.policy, operation,
-                                                        adapt::by_error_code, options);
+                                                        options);
     });
 }
 
@@ -334,8 +357,8 @@ TEST_CASE("an attempt that its own timer cancels is a timeout") {
     service s;
     retry::call_report report;
     s.options.report = &report;
-    CHECK(s.run(adapt::async_retry_on<net_error>(limited, hang_until_timeout, adapt::by_error_code,
-                                                 s.options)) == "aborted");
+    CHECK(s.run(adapt::async_retry_on<net_error>(limited, hang_until_timeout, s.options)) ==
+          "aborted");
     CHECK(report.attempts == (is_idempotent ? 4 : 1));
     CHECK(report.may_be_done);
     CHECK(s.breaker.try_acquire(steady_clock::now()).has_value() == !is_idempotent);
@@ -348,12 +371,13 @@ TEST_CASE("Asio's forms take a policy in braces, and options without a class") {
     const auto hang = [](retry::attempt a) { return hang_until_timeout(a); };
     SECTION("async_retry_on") {
         s.run(adapt::async_retry_on<net_error>(
-            {.max_attempts = 2, .attempt_timeout = milliseconds(1)}, hang, {.report = &report}));
+            {.max_attempts = 2, .is_idempotent = true, .attempt_timeout = milliseconds(1)}, hang,
+            {.report = &report}));
     }
     SECTION("async_retry_on in a test environment") {
         s.run(adapt::async_retry_on<net_error>(
             env, {.max_attempts = 2, .attempt_timeout = milliseconds(1)}, hang,
-            {.report = &report}));
+            error_class::transient, {.report = &report}));
     }
     SECTION("async_retry") {
         const auto task = [&]() -> net::awaitable<void> {
@@ -365,8 +389,18 @@ TEST_CASE("Asio's forms take a policy in braces, and options without a class") {
                                              error_class::ambiguous, options);
             const auto first = co_await std::move(real);
             const auto second = co_await std::move(tested);
-            CHECK(first.error().attempts == 3);
-            CHECK(second.error().attempts == 2);
+            CHECK(first.error().code == 503);
+            CHECK(second.error().code == 502);
+        };
+        CHECK(s.run(task()) == "returned");
+    }
+    SECTION("async_retry with a plain code") {
+        const auto task = [&]() -> net::awaitable<void> {
+            const auto fail = []() -> net::awaitable<std::errc> { co_return std::errc::timed_out; };
+            auto real = adapt::async_retry({.max_attempts = 2, .is_idempotent = true}, fail,
+                                           {.report = &report});
+            const std::errc error = co_await std::move(real);
+            CHECK(error == std::errc::timed_out);
         };
         CHECK(s.run(task()) == "returned");
     }
@@ -396,7 +430,8 @@ TEST_CASE("async_retry_on returns a value, and does not retry other exceptions")
     };
     int value = 0;
     const auto task = [&]() -> net::awaitable<void> {
-        value = *co_await adapt::async_retry_on<std::runtime_error>(quick, operation);
+        value = *co_await adapt::async_retry_on<std::runtime_error>(quick, operation,
+                                                                    error_class::transient);
     };
     CHECK(s.run(task()) == "returned");
     CHECK(value == 7);
@@ -411,22 +446,23 @@ TEST_CASE("async_retry_on owns its operation") {
             if (--*left > 0) throw std::runtime_error("again");
             co_return;
         };
-        return adapt::async_retry_on<std::runtime_error>(quick, std::move(operation));
+        return adapt::async_retry_on<std::runtime_error>(quick, std::move(operation),
+                                                         error_class::transient);
     };
     CHECK(s.run(make_call()) == "returned");
 }
 
-TEST_CASE("async_retry returns the value or the last error") {
+TEST_CASE("async_retry returns the value, the last error, or that of a refusal") {
     service s;
     CHECK(s.run(call(s, quick, returning{1})) == "returned");
     CHECK(s.log.events == strings{"501", "value 7"});
     s.run(call(s, quick, returning{9}));
-    CHECK(s.log.events.back() == "502 after 2: outcome unknown, and the call is not idempotent?");
+    CHECK(s.log.events.back() == "error 502");
     s.run(call(s, quick, returning{0}));
-    CHECK(s.log.events.back() == "circuit breaker after 1: refused by the client");
+    CHECK(s.log.events.back() == "error 429");
     s.options.until = retry::deadline(steady_clock::now());
     s.run(call(s, quick, returning{0}));
-    CHECK(s.log.events.back() == "deadline after 0: deadline would be exceeded");
+    CHECK(s.log.events.back() == "error 408");
 }
 
 TEST_CASE("a cancellation ends the backoff of a coroutine") {
@@ -466,7 +502,8 @@ TEST_CASE("a coroutine that was cancelled before makes no attempt") {
 TEST_CASE("an any_environment backs off on a timer, unless it holds a test's time") {
     service s;
     const auto call_in = [](const any_environment& env) {
-        return adapt::async_retry_on<std::exception>(env, patient, throwing{2});
+        return adapt::async_retry_on<std::exception>(env, patient, throwing{2},
+                                                     error_class::transient);
     };
     SECTION("the machine") {
         // A wait that blocked the thread would keep the cancellation from arriving for a day.
@@ -488,8 +525,8 @@ TEST_CASE("the adapters back off in the time of a test environment") {
         return 200;
     };
     const auto throwing = [&](retry::attempt a) -> net::awaitable<int> { co_return fail_twice(a); };
-    const auto returning = [](retry::attempt a) -> net::awaitable<std::expected<int, int>> {
-        if (a.number < 3) co_return std::unexpected(503);
+    const auto returning = [](retry::attempt a) -> net::awaitable<std::expected<int, http_status>> {
+        if (a.number < 3) co_return std::unexpected(http_status{503});
         co_return 200;
     };
     constexpr auto transient = error_class::transient;

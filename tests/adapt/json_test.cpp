@@ -201,6 +201,24 @@ TEST_CASE("the time limits of a retry policy are read from JSON") {
           R"(total_time: expected above min_attempt_time, or "no_limit")");
 }
 
+TEST_CASE("the constants of a retry policy are read by their names") {
+    const auto p = parsed<retry::retry_policy<>>(R"({
+        "backoff": {"base": "automatic", "cap": "1s"}, "throttled": {"base": "5s", "cap": "automatic"},
+        "max_attempts": "unlimited_attempts", "healthy_after": "automatic"})");
+    CHECK(p.backoff == retry::exponential_backoff<>{.cap = seconds(1)});
+    CHECK(p.throttled == retry::exponential_backoff<>{.base = seconds(5)});
+    CHECK(p.max_attempts == retry::unlimited_attempts);
+    CHECK(p.healthy_after == retry::automatic);
+    CHECK(parsed<retry::linear_backoff<>>(R"({"cap": "automatic"})").cap == retry::automatic);
+    CHECK(parsed<retry::decorrelated_jitter>(R"({"base": "automatic", "cap": "automatic"})") ==
+          retry::decorrelated_jitter());
+
+    CHECK(error_of<retry::retry_policy<>>(R"({"max_attempts": "unlimited"})") ==
+          R"(max_attempts: expected an integer or "unlimited_attempts", got "unlimited")");
+    CHECK(error_of<retry::retry_policy<>>(R"({"total_time": "automatic"})")
+              .starts_with("total_time: expected a duration"));
+}
+
 TEST_CASE("throttled follows a later backoff unless the file has set it") {
     const auto throttled_wait = [](const char* text) {
         auto policy = parsed<retry::retry_policy<retry::constant_backoff<>>>(text);
@@ -217,7 +235,7 @@ TEST_CASE("throttled follows a later backoff unless the file has set it") {
 TEST_CASE("a missing option has the default that it has in C++") {
     const auto p = parsed<retry::retry_policy<>>(R"({"backoff": {"base": "1s"}})");
     CHECK(p.max_attempts == 4);
-    CHECK(p.throttled == retry::exponential_backoff<>{.base = seconds(1)});
+    CHECK(p.throttled == retry::retry_policy<>().throttled);
     CHECK(parsed<retry::concurrency_options>(R"({"initial":5000})").max == 5000);
     CHECK(parsed<retry::quota_budget::options>(R"({"tokens":3})").timeout_retry_cost == 3);
     CHECK(parsed<retry::throttle_options>(R"({"window":{}})").window.length == minutes(2));

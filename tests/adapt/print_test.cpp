@@ -73,7 +73,6 @@
 #include <coterie/replication/value.hpp>
 #include <coterie/retry/error.hpp>
 #include <coterie/retry/gate.hpp>
-#include <coterie/retry/retry_call.hpp>
 #include <coterie/retry/sequence_window.hpp>
 
 #include "support/catch.hpp"
@@ -261,21 +260,8 @@ TEST_CASE("the values of a replicated map print the same text in all four ways")
 
 TEST_CASE("errors print the same text in all four ways") {
     using coterie::replication::request_error;
-    using enum retry::stop_reason;
     prints(coterie::parse_error{coterie::parse_errc::wrong_length, 7},
            "wrong length at position 7");
-    prints(retry::retry_error<int>{503, attempts_exhausted, 4, true},
-           "503 (attempts exhausted after 4 attempts; may be done)");
-    prints(retry::retry_error<int>{0, cancelled, 0}, "cancelled before the first attempt");
-    prints(retry::retry_error<own_errc>{own_errc::busy, cancelled, 1},
-           "busy (cancelled after 1 attempt)");
-    prints(retry::gate_error<int>{std::nullopt, retry::gate_kind::breaker},
-           "refused: circuit breaker");
-    prints(retry::gate_error<std::runtime_error>{std::runtime_error("down")}, "down");
-    prints(retry::gate_error<std::monostate>{std::monostate()}, "error");
-    const std::error_code timed_out = make_error_code(std::errc::timed_out);
-    prints(retry::gate_error<std::errc>{std::errc::timed_out}, timed_out.message());
-    prints(retry::gate_error<std::error_code>{timed_out}, timed_out.message());
     prints(request_error(coterie::replication::outcome::timeout, 2, 1),
            "too few replicas responded in time (1 of 2 responses)");
     prints(request_error(coterie::replication::not_sent::clock_failed), "the wall clock failed");
@@ -311,12 +297,18 @@ TEST_CASE("a result prints its value or its error, also in a failed assertion") 
     CHECK(stringify(causality::vector_clock<>().increment(ann)) == "1.1:1");
     CHECK(stringify(expected<void, coterie::parse_error>()) == "ok");
     CHECK(stringify(expected<std::monostate, coterie::parse_error>()) == "ok");
+    CHECK(stringify(expected<std::error_code, coterie::parse_error>()) == "system:0");
 
-    using failed = retry::retry_error<int>;
-    expected<std::error_code, failed> retried;
-    CHECK(stringify(retried) == "system:0");
-    retried = coterie::unexpected(failed{503, retry::stop_reason::deadline, 2});
-    CHECK(stringify(retried) == "error: " + coterie::to_string(retried.error()));
+    const auto text_of = []<class Error>(const Error& error) {
+        return stringify(expected<id::ulid, Error>(coterie::unexpect, error));
+    };
+    const std::error_code timed_out = make_error_code(std::errc::timed_out);
+    CHECK(text_of(503) == "error: 503");
+    CHECK(text_of(own_errc::busy) == "error: busy");
+    CHECK(text_of(std::runtime_error("down")) == "error: down");
+    CHECK(text_of(std::monostate()) == "error: error");
+    CHECK(text_of(std::errc::timed_out) == "error: " + timed_out.message());
+    CHECK(text_of(timed_out) == "error: " + timed_out.message());
 }
 
 namespace with_own_operator {

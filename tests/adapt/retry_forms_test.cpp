@@ -5,7 +5,6 @@
 #include <chrono>
 #include <cstddef>
 #include <optional>
-#include <type_traits>
 
 #include <coterie/adapt/retry_on.hpp>
 #include <coterie/core/clock.hpp>
@@ -19,6 +18,7 @@
 
 #include "retry/call_scenarios.hpp"
 #include "retry/tasks.hpp"
+#include "support/assembled_environment.hpp"
 #include "support/catch.hpp"
 
 using namespace coterie;
@@ -44,7 +44,21 @@ struct stage {
         if (!s.cancels_backoff) clock.advance_to(t);
         return !s.cancels_backoff;
     }
-    bool sleep_for(std::chrono::nanoseconds d) { return sleep_until(clock.now() + d); }
+
+    [[nodiscard]] auto environment() { return test::sleeper_environment(clock, *this, random); }
+    [[nodiscard]] auto options(const auto& gates, auto& budget) {
+        return adapt::retry_options{.until = until(),
+                                    .gates = gates,
+                                    .budget = budget,
+                                    .observer = seen,
+                                    .report = &report};
+    }
+    void check(const response& result) const {
+        CHECK(result.has_value() == (seen.end == "success"));
+        CHECK((report.reason ? describe(*report.reason) : "success") == seen.end);
+        CHECK(static_cast<int>(report.attempts) == seen.attempts);
+        if (s.attempts[0] == fate::cancelled_after_deadline) CHECK(report.may_be_done);
+    }
 
     static constexpr steady_time start{std::chrono::seconds(1000)};
     const scenario& s;
@@ -52,6 +66,7 @@ struct stage {
     test::event_loop loop;
     manual_steady_clock& clock = loop.clock;
     rng random{1};
+    retry::call_report report;
 };
 
 /// Checks a form that takes `(stage, policy, gates, budget)`. Only the exceptions of the scenario may leave it.
@@ -75,64 +90,35 @@ struct awaited_attempt : test::event_loop::waiting {
 }  // namespace
 
 TEST_CASE("the blocking form with error values follows the manual") {
-    check_on_stage(cancels::attempt, [](stage& here, const policy_type& policy, const auto& gates,
-                                        auto& budget) {
-        const retry::retry_environment env{here.clock, here, here.random, budget, here.seen};
-        const auto operation = [&](retry::attempt) { return respond(here.attempt()); };
-        const auto check = [&](const auto& result) {
-            CHECK((result ? "success" : describe(result.error().reason)) == here.seen.end);
-            if (here.s.attempts[0] == fate::cancelled_after_deadline)
-                CHECK(result.error().may_be_done);
-        };
-        if constexpr (std::is_same_v<decltype(gates), const retry::pipeline<>&>) {
-            check(retry::retry_call(policy, here.until(), env, operation, classify_value));
-        } else {
-            check(gates.call(policy, here.until(), env, operation, classify_value));
-        }
-    });
-}
-
-TEST_CASE("the one-line form and its report follow the manual") {
-    check_on_stage(cancels::attempt, []<class Gates, class Budget>(
-                                         stage& here, const policy_type& policy, const Gates& gates,
-                                         Budget& budget) {
-        const retry::retry_environment env{here.clock, here, here.random};
-        const auto operation = [&] { return respond(here.attempt()); };
-        retry::call_report report;
-        const adapt::retry_options<Gates, Budget, outcome> options{.until = here.until(),
-                                                                   .gates = gates,
-                                                                   .budget = budget,
-                                                                   .observer = here.seen,
-                                                                   .report = &report};
-        const response last = adapt::with_retry(env, policy, operation, classify_value, options);
-        CHECK(last.has_value() == (here.seen.end == "success"));
-        CHECK((report.reason ? describe(*report.reason) : "success") == here.seen.end);
-        CHECK(static_cast<int>(report.attempts) == here.seen.attempts);
-    });
+    check_on_stage(cancels::attempt,
+                   [](stage& here, const policy_type& policy, const auto& gates, auto& budget) {
+                       const auto operation = [&] { return respond(here.attempt()); };
+                       here.check(adapt::with_retry(here.environment(), policy, operation,
+                                                    classify_value, here.options(gates, budget)));
+                   });
 }
 
 TEST_CASE("the blocking form with exceptions follows the manual") {
-    check_on_stage(cancels::attempt, [](stage& here, const policy_type& policy, const auto& gates,
-                                        auto& budget) {
-        const retry::retry_environment env{here.clock, here, here.random, budget, here.seen};
-        const auto operation = [&] { return respond_or_throw(here.attempt()); };
-        try {
-            adapt::retry_on<listed_error, adapt::permanent<not_found_error>>(
-                gates, policy, here.until(), env, operation, classify_exception);
-        } catch (const listed_error&) {
-            CHECK(here.seen.end != "success");
-        } catch (const not_found_error&) {
-            CHECK(here.seen.end == describe(retry::stop_reason::permanent_error));
-        }
-    });
+    check_on_stage(cancels::attempt,
+                   [](stage& here, const policy_type& policy, const auto& gates, auto& budget) {
+                       const auto operation = [&] { return respond_or_throw(here.attempt()); };
+                       try {
+                           adapt::retry_on<listed_error, adapt::permanent<not_found_error>>(
+                               here.environment(), policy, operation, classify_exception,
+                               here.options(gates, budget));
+                       } catch (const listed_error&) {
+                           CHECK(here.seen.end != "success");
+                       } catch (const not_found_error&) {
+                           CHECK(here.seen.end == describe(retry::stop_reason::permanent_error));
+                       }
+                   });
 }
 
 TEST_CASE("the callback form follows the manual") {
     check_on_stage(
         cancels::call, [](stage& here, const policy_type& policy, const auto& gates, auto& budget) {
-            auto call = gates.start(
-                policy, here.until(),
-                retry::retry_environment{here.clock, here, here.random, budget, here.seen});
+            auto call =
+                gates.start(here.environment(), policy, here.options(retry::pipeline<>(), budget));
             std::optional<steady_time> timer = here.clock.now();
             const auto on_response = [&](const response& r) {
                 if (r.has_value()) {
@@ -157,27 +143,19 @@ TEST_CASE("the callback form follows the manual") {
 }
 
 TEST_CASE("the coroutine form follows the manual") {
-    check_on_stage(cancels::attempt, [](stage& here, const policy_type& policy, const auto& gates,
-                                        auto& budget) {
-        const retry::retry_environment env{here.clock, here.loop, here.random, budget, here.seen};
-        const auto operation = [&](retry::attempt) {
-            return awaited_attempt{{&here.loop, here.clock.now()}, &here};
-        };
-        const auto check = [&](const auto& task) {
-            while (here.loop.run_one())
-                if (here.s.cancels_backoff) here.loop.cancel_all();
-            REQUIRE(task.is_done());
-            const auto& result = task.result();
-            CHECK((result ? "success" : describe(result.error().reason)) == here.seen.end);
-        };
-        if constexpr (std::is_same_v<decltype(gates), const retry::pipeline<>&>) {
-            check(retry::retry_async<test::task, response>(policy, here.until(), env, operation,
-                                                           classify_value));
-        } else {
-            check(gates.template call_async<test::task, response>(policy, here.until(), env,
-                                                                  operation, classify_value));
-        }
-    });
+    check_on_stage(cancels::attempt,
+                   [](stage& here, const policy_type& policy, const auto& gates, auto& budget) {
+                       const auto operation = [&](retry::attempt) {
+                           return awaited_attempt{{&here.loop, here.clock.now()}, &here};
+                       };
+                       const auto task = retry::retry_async<test::task, response>(
+                           test::environment_of(here.loop, here.random), policy, operation,
+                           classify_value, here.options(gates, budget));
+                       while (here.loop.run_one())
+                           if (here.s.cancels_backoff) here.loop.cancel_all();
+                       REQUIRE(task.is_done());
+                       here.check(task.result());
+                   });
 }
 
 TEST_CASE("callbacks that come after the end of a call, or twice, change nothing") {
@@ -190,7 +168,7 @@ TEST_CASE("callbacks that come after the end of a call, or twice, change nothing
     const policy_type policy;
     const auto transient = retry::error_class::transient;
     auto call = retry::pipeline{retry::concurrency_gate{limit}}.start(
-        policy, {}, retry::retry_environment{here.clock, here, here.random, budget, counters});
+        here.environment(), policy, retry::retry_options{.budget = budget, .observer = counters});
     REQUIRE(call.begin_attempt());
     CHECK(!call.begin_attempt());
     CHECK(!call.has_ended());
@@ -224,12 +202,11 @@ TEST_CASE("a call that is destroyed in flight counts as a cancelled one") {
     stage here(s, seen);
     retry::circuit_breaker<> breaker({.slow_after = std::chrono::hours(1)});
     const policy_type policy;
-    retry::no_budget endless;
     retry::retry_counters counters;
     const auto destroy_after = [&](std::chrono::nanoseconds wait) {
         auto call = retry::pipeline{retry::breaker_gate{breaker}}.start(
-            policy, here.until(),
-            retry::retry_environment{here.clock, here, here.random, endless, counters});
+            here.environment(), policy,
+            retry::retry_options{.until = here.until(), .observer = counters});
         REQUIRE(call.begin_attempt());
         here.clock.advance(wait);
     };

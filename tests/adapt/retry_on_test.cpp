@@ -14,8 +14,6 @@
 #include <coterie/core/any_environment.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/platform.hpp>
-#include <coterie/core/random.hpp>
-#include <coterie/core/sleeper.hpp>
 #include <coterie/core/test_environment.hpp>
 #include <coterie/retry/backoff.hpp>
 #include <coterie/retry/circuit_breaker.hpp>
@@ -32,6 +30,8 @@ using std::chrono::seconds;
 namespace {
 
 constexpr retry::retry_policy<retry::constant_backoff<>> at_once{.max_attempts = 3};
+
+constexpr error_class transient = error_class::transient;
 
 struct http_error : std::runtime_error {
     explicit http_error(int s) : std::runtime_error(std::to_string(s)), status(s) {}
@@ -67,36 +67,38 @@ int status_of(const auto& f) { return thrown_by<http_error>(f).value_or(http_err
 
 TEST_CASE("retry_on returns the value of the first attempt that does not throw") {
     int calls = 0;
-    const auto value = adapt::retry_on<http_error>(at_once, [&] {
-        if (++calls < 3) throw http_error(503);
-        return std::make_unique<int>(7);
-    });
+    const auto value = adapt::retry_on<http_error>(
+        at_once,
+        [&] {
+            if (++calls < 3) throw http_error(503);
+            return std::make_unique<int>(7);
+        },
+        transient);
     CHECK(*value == 7);
     CHECK(calls == 3);
 
-    adapt::retry_on<http_error>(at_once, [&] {
-        if (++calls < 5) throw http_error(503);
-    });
+    adapt::retry_on<http_error>(
+        at_once,
+        [&] {
+            if (++calls < 5) throw http_error(503);
+        },
+        transient);
     CHECK(calls == 5);
 }
 
-// The first half pins a documented limit: the list of exceptions is the caller's word that a retry is safe.
-TEST_CASE("retry_on repeats a call that is not idempotent, unless its exception is ambiguous") {
-    STATIC_REQUIRE(!at_once.is_idempotent);
+// Without a class, this exception does not compile: see tests/diagnostics/retry.cpp.
+TEST_CASE("retry_on repeats an ambiguous exception only for an idempotent call") {
+    const bool is_idempotent = GENERATE(false, true);
     int charges = 0;
     const auto charge_and_time_out = [&] {
         ++charges;
         throw http_error(504);
     };
-    CHECK(status_of([&] { adapt::retry_on<http_error>(at_once, charge_and_time_out); }) == 504);
-    CHECK(charges == 3);
-
-    charges = 0;
-    const auto careful = [&] {
-        adapt::retry_on<http_error>(at_once, charge_and_time_out, error_class::ambiguous);
-    };
-    CHECK(status_of(careful) == 504);
-    CHECK(charges == 1);
+    CHECK(status_of([&] {
+              adapt::retry_on<http_error>(test_environment(1), {.is_idempotent = is_idempotent},
+                                          charge_and_time_out, error_class::ambiguous);
+          }) == 504);
+    CHECK(charges == (is_idempotent ? 4 : 1));
 }
 
 TEST_CASE(
@@ -121,16 +123,16 @@ TEST_CASE(
     };
     CHECK(adapt::with_retry(at_once, give, options) == expected.code);
     check_report(expected.attempts);
-    CHECK_THROWS(adapt::retry_on<std::system_error>(at_once, fail, adapt::by_error_code, options));
+    CHECK_THROWS(adapt::retry_on<std::system_error>(at_once, fail, options));
     check_report(expected.attempts);
     CHECK_THROWS(adapt::retry_on<std::exception>(at_once, fail, adapt::by_error_code, options));
     check_report(expected.attempts);
 
-    CHECK(adapt::with_retry(at_once, give, error_class::transient, options) == expected.code);
+    CHECK(adapt::with_retry(at_once, give, transient, options) == expected.code);
     check_report(3);
-    CHECK_THROWS(adapt::retry_on<std::system_error>(at_once, fail, options));
+    CHECK_THROWS(adapt::retry_on<std::system_error>(at_once, fail, transient, options));
     check_report(3);
-    CHECK_THROWS(adapt::retry_on<std::exception>(at_once, fail, error_class::transient, options));
+    CHECK_THROWS(adapt::retry_on<std::exception>(at_once, fail, transient, options));
     check_report(3);
 }
 
@@ -153,30 +155,38 @@ TEST_CASE("by its error code, an exception without one is ambiguous") {
     CHECK(report.reason == retry::stop_reason::not_idempotent);
 }
 
-TEST_CASE("each form of retry_on takes a policy in braces") {
+TEST_CASE("each form of retry_on takes a policy and options in braces") {
     const test_environment env(1);
-    const retry::retry_environment here{env, env, env};
     retry::call_report report;
-    CHECK(status_of([] { adapt::retry_on<http_error>({.max_attempts = 1}, always_fails); }) == 501);
-    CHECK(status_of([&] {
-              adapt::retry_on<http_error>({.max_attempts = 1}, always_fails, {.report = &report});
-          }) == 501);
+    const auto refused = [] {
+        throw std::system_error(std::make_error_code(std::errc::connection_refused));
+    };
+    using thrown = std::system_error;
+    CHECK_THROWS(adapt::retry_on<thrown>({.max_attempts = 1}, refused, {.report = &report}));
     CHECK(report.attempts == 1);
-    CHECK(status_of([&] { adapt::retry_on<http_error>(env, {.max_attempts = 5}, always_fails); }) ==
-          505);
-    CHECK(status_of([&] {
-              adapt::retry_on<http_error>(env, {.max_attempts = 6}, always_fails,
-                                          {.report = &report});
-          }) == 506);
+    CHECK_THROWS(adapt::retry_on<thrown>(env, {.max_attempts = 5}, refused, {.report = &report}));
+    CHECK(report.attempts == 5);
+    CHECK_THROWS(
+        adapt::retry_on<thrown>({.max_attempts = 1}, refused, transient, {.report = &report}));
+    CHECK(report.attempts == 1);
+    CHECK_THROWS(
+        adapt::retry_on<thrown>(env, {.max_attempts = 6}, refused, transient, {.report = &report}));
     CHECK(report.attempts == 6);
+}
+
+TEST_CASE("a permanent exception needs no code beside one that has a code") {
+    const auto find = [](retry::attempt a) {
+        if (a.number == 3) throw http_error(404);
+        throw std::system_error(std::make_error_code(std::errc::connection_refused));
+    };
     CHECK(status_of([&] {
-              adapt::retry_on<http_error>(retry::pipeline<>(), {.max_attempts = 7}, {}, here,
-                                          always_fails);
-          }) == 507);
+              adapt::retry_on<std::system_error, adapt::permanent<http_error>>(at_once, find);
+          }) == 404);
 }
 
 TEST_CASE("retry_on rethrows the last exception with its dynamic type") {
-    CHECK(status_of([] { adapt::retry_on<std::exception>(at_once, always_fails); }) == 503);
+    CHECK(status_of([] { adapt::retry_on<std::exception>(at_once, always_fails, transient); }) ==
+          503);
 }
 
 TEST_CASE("retry_on retries only the exceptions that it names") {
@@ -188,9 +198,10 @@ TEST_CASE("retry_on retries only the exceptions that it names") {
         throw std::logic_error("a bug");
     };
     constexpr retry::retry_policy<retry::constant_backoff<>> policy{.max_attempts = 9};
-    CHECK(thrown_by<int>([&] { adapt::retry_on<http_error>(policy, operation); }) == 42);
+    CHECK(thrown_by<int>([&] { adapt::retry_on<http_error>(policy, operation, transient); }) == 42);
     CHECK(calls == 2);
-    CHECK_THROWS_AS((adapt::retry_on<http_error, int>(policy, operation)), std::logic_error);
+    CHECK_THROWS_AS((adapt::retry_on<http_error, int>(policy, operation, transient)),
+                    std::logic_error);
     CHECK(calls == 3);
     CHECK(status_of([&] {
               adapt::retry_on<http_error>(policy, operation, error_class::ambiguous);
@@ -201,26 +212,22 @@ TEST_CASE("retry_on retries only the exceptions that it names") {
 TEST_CASE("the classifier and the observer of retry_on see the exception itself") {
     constexpr retry::retry_policy<retry::constant_backoff<>> policy{
         .backoff = {milliseconds(10)}, .max_attempts = 9, .retry_after_spread = 0};
-    manual_steady_clock clock(steady_time(hours(1)));
-    manual_sleeper sleeper(clock);
-    rng random(1);
-    retry::no_budget budget;
+    const test_environment env(1);
     status_log log;
-    const retry::retry_environment here{clock, sleeper, random, budget, log};
     const auto classify = [](const http_error& e) -> retry::failure {
         if (e.status == 502) return {error_class::throttled, seconds(2)};
         return e.status == 501 ? error_class::transient : error_class::permanent;
     };
     CHECK(status_of([&] {
-              adapt::retry_on<http_error>(retry::pipeline<>(), policy, {}, here, always_fails,
-                                          classify);
+              adapt::retry_on<http_error>(env, policy, always_fails, classify,
+                                          adapt::retry_options{.observer = log});
           }) == 503);
     CHECK(log.statuses == std::vector{501, 502, 503});
     CHECK(log.attempts ==
-          std::vector<retry::failed_attempt>{{1, error_class::transient, milliseconds(10)},
+          std::vector<retry::failed_attempt>{{1, transient, milliseconds(10)},
                                              {2, error_class::throttled, seconds(2)},
                                              {3, error_class::permanent, std::nullopt}});
-    CHECK(clock.now() == steady_time(hours(1) + milliseconds(2010)));
+    CHECK(env.elapsed() == milliseconds(2010));
 }
 
 TEST_CASE("retry_on throws call_refused only if the operation never ran") {
@@ -230,7 +237,7 @@ TEST_CASE("retry_on throws call_refused only if the operation never ran") {
     const adapt::retry_options<decltype(gates), retry::no_budget, status_log> guarded{
         .gates = gates, .observer = log};
     const auto call = [&] {
-        adapt::retry_on<http_error>(at_once, always_fails, error_class::transient, guarded);
+        adapt::retry_on<http_error>(at_once, always_fails, transient, guarded);
     };
     // Two failures open the breaker, which then refuses the third attempt.
     CHECK(status_of(call) == 502);
@@ -240,9 +247,8 @@ TEST_CASE("retry_on throws call_refused only if the operation never ran") {
     CHECK(log.statuses == std::vector{501, 502});
 
     const adapt::retry_options late{.until = retry::deadline(steady_clock::now())};
-    CHECK_THROWS_WITH(
-        adapt::retry_on<http_error>(at_once, always_fails, error_class::transient, late),
-        "no attempt was made: refused by the deadline");
+    CHECK_THROWS_WITH(adapt::retry_on<http_error>(at_once, always_fails, transient, late),
+                      "no attempt was made: refused by the deadline");
 }
 
 #if !COTERIE_DETAIL_AGGREGATE_GUIDES
@@ -262,7 +268,7 @@ TEST_CASE("retry_on rethrows the last exception when the budget is spent") {
     retry::quota_budget budget({.tokens = 5, .retry_cost = 5});
     const auto call = [&] {
         adapt::retry_on<http_error>(
-            at_once, always_fails, error_class::transient,
+            at_once, always_fails, transient,
             adapt::retry_options<retry::pipeline<>, decltype(budget)>{.budget = budget});
     };
     CHECK(status_of(call) == 502);
@@ -275,7 +281,8 @@ TEST_CASE("both blocking adapters wait in the time of a test within an any_envir
     const retry::retry_policy<retry::constant_backoff<>> hourly{.backoff = {std::chrono::hours(1)},
                                                                 .max_attempts = 3};
     const auto throwing = [] { throw std::runtime_error("down"); };
-    CHECK_THROWS_WITH(adapt::retry_on<std::runtime_error>(env, hourly, throwing), "down");
+    CHECK_THROWS_WITH(adapt::retry_on<std::runtime_error>(env, hourly, throwing, transient),
+                      "down");
     CHECK(held.elapsed() == std::chrono::hours(2));
     const auto refused = [] { return std::errc::connection_refused; };
     CHECK(adapt::with_retry(env, hourly, refused) == std::errc::connection_refused);

@@ -18,22 +18,17 @@
 
 #include "retry/call_scripts.hpp"
 #include "retry/tasks.hpp"
+#include "support/assembled_environment.hpp"
 #include "support/catch.hpp"
 
 using namespace coterie;
 using test::scripts::cancellation;
 using test::scripts::check_scripts;
+using test::scripts::code_of;
 using test::scripts::player;
 using test::scripts::response;
 
 namespace {
-
-/// Returns the environment of a call that writes the player's report.
-auto environment_with(player& service, auto& sleeper) {
-    retry::retry_environment here{service.env, sleeper, service.env};
-    here.report = &service.report;
-    return here;
-}
 
 template <class T>
 struct ready : std::suspend_never {
@@ -53,38 +48,23 @@ struct awaited_sleeper {
 TEST_CASE("with_retry follows the model on random scripts") {
     check_scripts(cancellation::in_backoff, [](player& service) {
         const auto operation = [&](retry::attempt a) { return service.respond(a); };
-        const response last =
-            adapt::with_retry(environment_with(service, service), service.policy, operation);
-        CHECK(last.has_value() == service.seen.has_succeeded);
+        return code_of(adapt::with_retry(service.environment(), service.policy, operation,
+                                         {.report = &service.report}));
     });
 }
 
-TEST_CASE("retry_on by the error code follows the model on random scripts") {
+TEST_CASE("retry_on follows the model on random scripts") {
     check_scripts(cancellation::in_backoff, [](player& service) {
         const auto operation = [&](retry::attempt a) { return service.respond_or_throw(a); };
         try {
-            adapt::retry_on<std::system_error>(retry::pipeline<>(), service.policy, {},
-                                               environment_with(service, service), operation,
-                                               adapt::by_error_code);
-        } catch (const std::system_error&) {
-            CHECK_FALSE(service.seen.has_succeeded);
+            adapt::retry_on<std::system_error>(service.environment(), service.policy, operation,
+                                               {.report = &service.report});
+            return std::errc();
+        } catch (const std::system_error& thrown) {
+            return std::errc(thrown.code().value());
         } catch (const adapt::call_refused&) {
             CHECK(service.seen.starts.empty());
-        }
-    });
-}
-
-TEST_CASE("retry_call and a pipeline follow the model on random scripts") {
-    const bool has_pipeline = GENERATE(false, true);
-    check_scripts(cancellation::in_backoff, [&](player& service) {
-        const auto operation = [&](retry::attempt a) { return service.respond(a); };
-        const auto here = environment_with(service, service);
-        if (has_pipeline) {
-            service.check_result(retry::pipeline<>().call(service.policy, {}, here, operation,
-                                                          retry::classify_error_code));
-        } else {
-            service.check_result(
-                retry::retry_call(service.policy, {}, here, operation, retry::classify_error_code));
+            return std::errc::timed_out;
         }
     });
 }
@@ -94,12 +74,12 @@ TEST_CASE("retry_async follows the model on random scripts") {
         const auto operation = [&](retry::attempt a) {
             return ready<response>{{}, service.respond(a)};
         };
-        awaited_sleeper sleeper{&service};
+        const awaited_sleeper timer{&service};
         const auto task = retry::retry_async<test::task, response>(
-            service.policy, {}, environment_with(service, sleeper), operation,
-            retry::classify_error_code);
+            retry::timer_environment{timer, test::clock_environment(service.env, service.random)},
+            service.policy, operation, {.report = &service.report});
         REQUIRE(task.is_done());
-        service.check_result(task.result());
+        return code_of(task.result());
     });
 }
 
@@ -107,7 +87,8 @@ TEST_CASE("a call_state follows the model on random scripts") {
     check_scripts(cancellation::in_backoff, [](player& service) {
         bool may_be_done = false;
         {
-            retry::call_state call(service.policy, {}, environment_with(service, service));
+            auto call =
+                retry::pipeline<>().start(service.env, service.policy, {.report = &service.report});
             while (call.begin_attempt()) {
                 const response result = service.respond(call.current());
                 if (result.has_value()) {
@@ -154,6 +135,7 @@ TEST_CASE("a retry_state follows the model on random scripts") {
 // A simulated node has no way to cancel a whole call, except by its crash.
 TEST_CASE("with_retry on a simulated node follows the model on random scripts") {
     check_scripts(cancellation::never, [](player& service) {
+        std::errc last = std::errc::not_supported;
         sim::world world(1);
         world.add("n1", [&](sim::node& self) -> sim::task<> {
             const steady_time start = self.now();
@@ -163,11 +145,11 @@ TEST_CASE("with_retry on a simulated node follows the model on random scripts") 
                 co_return played.second;
             };
             const adapt::retry_options<> options{.report = &service.report};
-            const std::errc last =
-                co_await adapt::with_retry(self, service.policy, operation, options);
+            last = co_await adapt::with_retry(self, service.policy, operation, options);
             service.seen.has_succeeded = last == std::errc();
             service.env.advance(self.now() - start);
         });
         world.run_for(std::chrono::seconds(1));
+        return last;
     });
 }

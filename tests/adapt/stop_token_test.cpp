@@ -15,8 +15,9 @@
 #include <vector>
 
 #include <coterie/adapt/with_retry.hpp>
-#include <coterie/core/random.hpp>
+#include <coterie/core/any_environment.hpp>
 #include <coterie/core/sleeper.hpp>
+#include <coterie/core/test_environment.hpp>
 
 #include "support/catch.hpp"
 
@@ -144,20 +145,34 @@ TEST_CASE("the token of a jthread ends the wait of its thread", "[concurrent]") 
 TEST_CASE("a stop token ends a call whose attempt was cancelled after its own time") {
     namespace retry = coterie::retry;
     std::stop_source source;
-    steady_clock clock;
-    stop_token_sleeper sleep(source.get_token());
-    coterie::rng random(1);
+    const coterie::adapt::stop_token_environment env(source.get_token());
     const auto hang = [&](retry::attempt a) {
-        sleep.sleep_for(a.timeout());
+        env.sleep_for(a.timeout());
         if (a.number == 2) source.request_stop();
         return std::errc::operation_canceled;
     };
     const retry::retry_policy<retry::constant_backoff<>> policy{.is_idempotent = true,
                                                                 .attempt_timeout = 1ms};
     retry::call_report report;
-    CHECK(coterie::adapt::with_retry(retry::retry_environment{clock, sleep, random}, policy, hang,
-                                     {.report = &report}) == std::errc::operation_canceled);
+    CHECK(coterie::adapt::with_retry(env, policy, hang, {.report = &report}) ==
+          std::errc::operation_canceled);
     CHECK(report.attempts == 2);
     CHECK(report.reason == retry::stop_reason::cancelled);
     CHECK(report.may_be_done);
+}
+
+TEST_CASE("a stop token ends a call in the time of a test, also within an any_environment") {
+    const coterie::test_environment held(1);
+    std::stop_source source;
+    const coterie::any_environment env =
+        coterie::adapt::stop_token_environment(source.get_token(), held);
+    const auto connect = [&](coterie::retry::attempt a) {
+        if (a.number == 3) source.request_stop();
+        return std::errc::connection_refused;
+    };
+    const coterie::retry::retry_policy<coterie::retry::constant_backoff<>> hourly{
+        .backoff = {1h}, .max_attempts = coterie::retry::unlimited_attempts};
+    CHECK(coterie::adapt::with_retry(env, hourly, connect) == std::errc::connection_refused);
+    CHECK(held.elapsed() == 2h);
+    CHECK(env.wall_now() == held.wall_now());
 }

@@ -294,7 +294,8 @@ TEST_CASE("a struct prints in a CRDT, a container, an optional and a result") {
     prints(crdt::or_map<int, crdt::or_set<shop::line>>(), "{}");
     prints(coterie::expected<shop::line, coterie::parse_errc>(), tea);
     prints(coterie::expected<shop::line, std::string>(coterie::unexpected("no")), "error: no");
-    prints(coterie::retry::gate_error<shop::line>{x}, tea);
+    prints(coterie::expected<shop::line, shop::line>(coterie::unexpected(x)),
+           std::string("error: ") + tea);
 }
 
 TEST_CASE("each kind of field prints") {
@@ -332,7 +333,7 @@ TEST_CASE("a struct's own text takes precedence over its fields") {
     prints(own::streamed(), "streamed");
     field_prints(own::streamed(), "streamed");
     prints(coterie::expected<own::streamed, coterie::parse_errc>(), "streamed");
-    prints(coterie::retry::gate_error<own::failure>{own::failure()}, "its message");
+    prints(coterie::expected<shop::line, own::failure>(coterie::unexpect), "error: its message");
 }
 
 TEST_CASE("a struct's own operator can use the text of its fields") {

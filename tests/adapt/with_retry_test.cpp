@@ -4,15 +4,12 @@
 
 #include <chrono>
 #include <cstdint>
-#include <functional>
 #include <future>
 #include <limits>
 #include <memory>
 #include <optional>
 #include <stdexcept>
-#include <string>
 #include <system_error>
-#include <vector>
 
 #include <coterie/adapt/retry_on.hpp>
 #include <coterie/core/clock.hpp>
@@ -24,6 +21,7 @@
 
 #include "adapt/queue_status.hpp"
 #include "adapt/upload_code.hpp"
+#include "retry/scripted.hpp"
 #include "support/catch.hpp"
 #include "support/first_policy.hpp"
 
@@ -37,12 +35,6 @@ namespace {
 std::error_code refused_twice(retry::attempt a) {
     return a.number < 3 ? std::make_error_code(std::errc::connection_refused) : std::error_code();
 }
-
-struct error_texts : retry::no_observer {
-    void on_error(const std::string& error, retry::failed_attempt) { seen.push_back(error); }
-
-    std::vector<std::string> seen;
-};
 
 }  // namespace
 
@@ -82,17 +74,31 @@ TEST_CASE("with_retry repeats a timeout only for an idempotent call, and remembe
     CHECK_FALSE(report.may_be_done);
 }
 
-TEST_CASE("an observer of with_retry gets the errors of an expected") {
-    const auto fail = [](retry::attempt a) -> expected<int, std::string> {
-        return coterie::unexpected(std::to_string(a.number));
+TEST_CASE("one class for all errors decides what is retried, and not which error comes back") {
+    using enum std::errc;
+    const error_class given = GENERATE(error_class::transient, error_class::ambiguous);
+    const auto returned = [&](std::errc first, std::errc later) {
+        const auto fail = [&](retry::attempt a) { return a.number == 1 ? first : later; };
+        return adapt::with_retry(test_environment(1), {.is_idempotent = true}, fail, given);
     };
-    error_texts texts;
-    const adapt::retry_options<retry::pipeline<>, retry::no_budget, error_texts> options{.observer =
-                                                                                             texts};
-    CHECK(
-        adapt::with_retry(test_environment(1), {}, fail, error_class::transient, options).error() ==
-        "4");
-    CHECK(texts.seen == std::vector<std::string>{"1", "2", "3", "4"});
+    CHECK(returned(connection_reset, connection_refused) == connection_reset);
+    CHECK(returned(connection_reset, permission_denied) == permission_denied);
+    CHECK(returned(address_in_use, connection_refused) == connection_refused);
+    CHECK(returned(connection_reset, std::errc()) == std::errc());
+}
+
+TEST_CASE("a call keeps no failed result during an attempt but the first ambiguous one") {
+    using held = std::shared_ptr<error_class>;
+    const auto unsent = std::make_shared<error_class>(error_class::transient);
+    const auto unknown = std::make_shared<error_class>(error_class::ambiguous);
+    const auto fail = [&](retry::attempt a) -> expected<void, held> {
+        CHECK(unsent.use_count() == 1);
+        CHECK(unknown.use_count() == (a.number > 2 ? 2 : 1));
+        return coterie::unexpected(a.number % 2 == 1 ? unsent : unknown);
+    };
+    CHECK(adapt::with_retry(test_environment(1), {.max_attempts = 5, .is_idempotent = true}, fail,
+                            [](const held& error) { return *error; })
+              .error() == unknown);
 }
 
 TEST_CASE("a trait adds a result, and the server's wish outlasts another class") {
@@ -127,15 +133,18 @@ TEST_CASE("a call without an attempt never looks like a success") {
               .error() == std::errc::timed_out);
 }
 
-// The first half pins a documented limit: the library cannot know which value of a foreign type is the success.
-TEST_CASE(
-    "a call without an attempt returns the error 0 of a C library, unless its traits have "
-    "refused") {
+TEST_CASE("a call never invents the error 0 of a C library") {
     const test_environment env(1);
-    const adapt::retry_options<> late{.until = retry::deadline(env.now())};
+    retry::call_report report;
+    // tests/diagnostics/retry.cpp has the options that do not compile with this error.
     const auto plain = []() -> expected<void, int> { return coterie::unexpected(7); };
-    CHECK(adapt::with_retry(env, {}, plain, error_class::transient, late).error() == 0);
+    CHECK(adapt::with_retry(env, {.total_time = std::chrono::seconds(0)}, plain,
+                            error_class::transient, {.report = &report})
+              .error() == 7);
+    CHECK(report.attempts == 1);
+    CHECK(report.reason == stop_reason::deadline);
 
+    const adapt::retry_options<> late{.until = retry::deadline(env.now())};
     const auto adapted = [] { return test::upload_no_connection; };
     CHECK(adapt::with_retry(env, {}, adapted, late) == test::upload_no_connection);
     const auto wrapped = [&]() -> expected<void, test::upload_code> {
@@ -158,11 +167,11 @@ TEST_CASE("the first policy of a page outlasts a restart of five seconds") {
         int successes = 0;
         for (std::uint64_t seed = 0; seed < 1000; ++seed) {
             const test_environment env(seed);
-            const auto get = [&]() -> expected<void, retry::failure> {
+            const auto get = [&]() -> test::scripted_result {
                 if (env.elapsed() < test::restart_time) return coterie::unexpected(down);
-                return {};
+                return 1;
             };
-            if (adapt::with_retry(env, policy, get, std::identity())) ++successes;
+            if (adapt::with_retry(env, policy, get)) ++successes;
         }
         CHECK(successes >= 990);
     }
@@ -204,6 +213,17 @@ TEST_CASE("a gate that refuses a retry leaves the last result, and adds no attem
     CHECK(report.refused_by == retry::gate_kind::rate);
     CHECK(adapt::with_retry(env, {}, refused_twice, options) == std::errc::device_or_resource_busy);
     CHECK(report.attempts == 0);
+}
+
+TEST_CASE("a gate that refuses a retry does not hide an unknown outcome") {
+    const test_environment env(1);
+    retry::token_bucket bucket({.per_second = 0.001, .burst = 2}, env.now());
+    const adapt::retry_options options{.gates = retry::pipeline{retry::rate_gate{bucket}}};
+    const auto pay = [](retry::attempt a) {
+        return a.number == 1 ? std::errc::connection_reset : std::errc::connection_refused;
+    };
+    CHECK(adapt::with_retry(env, {.is_idempotent = true}, pay, options) ==
+          std::errc::connection_reset);
 }
 
 TEST_CASE("an attempt that is cut off may have taken effect") {

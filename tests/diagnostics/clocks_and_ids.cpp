@@ -13,7 +13,6 @@
 #include <coterie/id/lease.hpp>
 #include <coterie/id/snowflake_generator.hpp>
 #include <coterie/id/ulid_generator.hpp>
-#include <coterie/retry/attempt.hpp>
 
 #if COTERIE_MUST_FAIL
 #include <coterie/causality/bounded_clock.hpp>
@@ -31,12 +30,6 @@ void lent(manual_clock& clock, seeded_entropy& entropy) {
     const id::ulid_generator owning({}, manual_clock(), seeded_entropy(1));
     manual_clock intended_copy;
     intended_copy = clock;
-}
-
-void sleepers(manual_steady_clock& clock, test_environment& env, rng& random) {
-    manual_sleeper moving(clock);
-    [[maybe_unused]] const retry::retry_environment fitting{clock, moving, random};
-    [[maybe_unused]] const retry::retry_environment whole{env, env, env};
 }
 
 void chosen_marks(test_environment& env, id::static_lease worker, id::renewable_lease& expiring) {
@@ -73,11 +66,6 @@ void copies(manual_clock& clock, manual_steady_clock& steady, seeded_entropy& en
     const id::ulid_generator repeating({}, system_clock(), entropy);  // error: a reference (seeded_entropy&)
     const causality::hybrid_logical_clock forgetful({}, system_clock(), mark);  // error: a reference (memory_mark&)
     const causality::bounded_clock bounded({}, system_clock(), error);  // error: a reference (manual_clock_error&)
-}
-
-void real_sleepers(manual_steady_clock& clock, test_environment& env, blocking_sleeper& real, rng& random) {
-    const retry::retry_environment endless{clock, real, random};  // error: no deadline comes
-    const retry::retry_environment mixed{env, real, env};  // error: no deadline comes
 }
 
 struct orders : id::layouts::twitter {

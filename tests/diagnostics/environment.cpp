@@ -39,7 +39,7 @@ void blocked_loop(host& node, sim::node& self, const any_environment& env) {
     const any_environment held = node.environment();  // error: cannot wait. Name its own type
     (void)adapt::with_retry(node.environment(), {}, store);  // error: neither can a host
     adapt::retry_on<std::system_error>(self.environment(), {}, send);  // error: A simulated node cannot block
-    (void)retry::retry_async<sim::task, expected<int, int>>(env, {}, {}, fetch, classify);  // error: and a timer as the last
+    (void)retry::retry_async<sim::task, expected<int, int>>(env, {}, fetch, classify);  // error: Pass retry::timer_environment
 }
 #endif
 // clang-format on

@@ -13,5 +13,6 @@ void call_coroutine() {
 #else
     const auto operation = [] { return 1; };
 #endif
-    (void)coterie::adapt::retry_on<std::exception>(coterie::retry::retry_policy{}, operation);
+    (void)coterie::adapt::retry_on<std::exception>(coterie::retry::retry_policy{}, operation,
+                                                   coterie::adapt::by_error_code);
 }

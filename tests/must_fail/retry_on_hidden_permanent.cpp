@@ -10,8 +10,10 @@
 void call_with_permanent() {
     using not_found = coterie::adapt::permanent<std::out_of_range>;
 #if COTERIE_MUST_FAIL
-    coterie::adapt::retry_on<std::exception, not_found>(coterie::retry::retry_policy{}, [] {});
+    coterie::adapt::retry_on<std::exception, not_found>(
+        coterie::retry::retry_policy{}, [] {}, coterie::adapt::by_error_code);
 #else
-    coterie::adapt::retry_on<not_found, std::exception>(coterie::retry::retry_policy{}, [] {});
+    coterie::adapt::retry_on<not_found, std::exception>(
+        coterie::retry::retry_policy{}, [] {}, coterie::adapt::by_error_code);
 #endif
 }

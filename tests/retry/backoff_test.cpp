@@ -41,8 +41,8 @@ static_assert(retry::backoff_policy<decorrelated_jitter>);
 static_assert(!retry::backoff_policy<full_jitter> && retry::jitter<full_jitter>);
 static_assert(!retry::jitter<decorrelated_jitter>);
 static_assert(sizeof(exponential_backoff<>::state_type) == 8);
-// Base, cap, multiplier and origin take a word each, and the jitter none.
-static_assert(sizeof(exponential_backoff<>) == 32 && sizeof(decorrelated_jitter::state_type) == 8);
+// Base, cap and multiplier take a word each, and the jitter none.
+static_assert(sizeof(exponential_backoff<>) == 24 && sizeof(decorrelated_jitter::state_type) == 8);
 
 constexpr nanoseconds in_a_constant() {
     constexpr exponential_backoff<no_jitter> backoff{

@@ -20,6 +20,7 @@
 #include <coterie/retry/pipeline.hpp>
 #include <coterie/retry/retry_state.hpp>
 
+#include "retry/scripted.hpp"  // IWYU pragma: export
 #include "support/catch.hpp"
 
 namespace coterie::test::calls {

@@ -10,7 +10,9 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <system_error>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -22,6 +24,7 @@
 #include <coterie/retry/backoff.hpp>
 #include <coterie/retry/retry_policy.hpp>
 
+#include "support/assembled_environment.hpp"
 #include "support/catch.hpp"
 #include "support/seed.hpp"
 
@@ -63,6 +66,8 @@ struct history {
     nanoseconds end{};
     bool has_succeeded = false;
     bool may_be_done = false;
+    /// The error that the call returns; empty if it made no attempt.
+    std::optional<std::errc> error;
 };
 
 inline script draw_script(rng& random, cancellation latest) {
@@ -81,9 +86,9 @@ inline script draw_script(rng& random, cancellation latest) {
     drawn.policy.attempt_timeout = limit(1, 5);
 
     using enum std::errc;
-    constexpr std::array errors{connection_refused, connection_refused, connection_refused,
-                                timed_out,          operation_canceled, operation_canceled,
-                                permission_denied,  std::errc()};
+    constexpr std::array errors{
+        connection_refused, connection_refused, connection_refused, address_in_use,    timed_out,
+        connection_reset,   operation_canceled, operation_canceled, permission_denied, std::errc()};
     drawn.steps.resize(drawn.policy.max_attempts);
     for (step& next : drawn.steps) {
         next.takes = time(0, 6);
@@ -100,6 +105,7 @@ inline history model(const script& played) {
     const auto& policy = played.policy;
     history h;
     if (policy.total_time == nanoseconds(0)) return h;
+    std::optional<std::errc> first_unknown;
     for (const step& next : played.steps) {
         h.starts.push_back(h.end);
         const nanoseconds remaining = std::min(policy.total_time - h.end, policy.attempt_timeout);
@@ -107,12 +113,15 @@ inline history model(const script& played) {
         h.end += took;
         h.has_succeeded = error == std::errc();
 
-        const bool is_cancelled = error == std::errc::operation_canceled;
+        using enum std::errc;
+        const bool is_cancelled = error == operation_canceled;
         const bool is_timeout =
-            error == std::errc::timed_out || (is_cancelled && took >= remaining);
-        h.may_be_done = h.may_be_done || is_cancelled || is_timeout;
-        const bool is_retryable =
-            error == std::errc::connection_refused || (is_timeout && policy.is_idempotent);
+            error == timed_out || error == connection_reset || (is_cancelled && took >= remaining);
+        const bool is_unsent = error == connection_refused || error == address_in_use;
+        if ((is_cancelled || is_timeout) && !first_unknown) first_unknown = error;
+        h.may_be_done = first_unknown.has_value();
+        h.error = is_unsent ? first_unknown.value_or(error) : error;
+        const bool is_retryable = is_unsent || (is_timeout && policy.is_idempotent);
         if (!is_retryable || next.cancelled != cancellation::never) break;
         if (h.starts.size() == policy.max_attempts) break;
         if (h.end + policy.backoff.delay >= policy.total_time) break;
@@ -150,24 +159,28 @@ struct player {
     bool sleep_until(steady_time t) const {
         return cancelled == cancellation::never && env.sleep_until(t);
     }
-    bool sleep_for(nanoseconds d) const { return sleep_until(env.now() + d); }
 
-    /// Checks that a retry_error says what the report says.
-    void check_result(const auto& result) const {
-        CHECK(result.has_value() == seen.has_succeeded);
-        if (!result.has_value()) CHECK(result.error().may_be_done == report.may_be_done);
-    }
+    /// Returns an environment whose waits a cancellation ends.
+    [[nodiscard]] auto environment() { return sleeper_environment(env, *this, random); }
 
     const retry::retry_policy<retry::constant_backoff<>>& policy;
     const std::vector<step>& steps;
     test_environment env{1};
+    rng random{1};
     cancellation cancelled = cancellation::never;
     std::function<void()> on_cancelled = [] {};
     retry::call_report report;
     history seen;
 };
 
+/// Returns the error of a result, or 0.
+inline std::errc code_of(const response& result) {
+    return result.has_value() ? std::errc() : std::errc(result.error().value());
+}
+
 /// Plays many scripts as `form(player)`, which writes the player's report, and compares each with the model.
+///
+/// A form that has a result returns it as a std::errc.
 inline void check_scripts(cancellation latest, const auto& form) {
     rng random(test::seed(), "scripts");
     for (int number = 0; number < 2000; ++number) {
@@ -175,7 +188,12 @@ inline void check_scripts(cancellation latest, const auto& form) {
         const history expected = model(played);
         player service(played);
         INFO("script " << number);
-        form(service);
+        if constexpr (std::is_void_v<decltype(form(service))>) {
+            form(service);
+        } else {
+            // That is the error of a call whose deadline allows no attempt.
+            REQUIRE(form(service) == expected.error.value_or(std::errc::timed_out));
+        }
         REQUIRE(service.seen.starts == expected.starts);
         REQUIRE(service.env.elapsed() == expected.end);
         REQUIRE(service.seen.has_succeeded == expected.has_succeeded);

@@ -4,9 +4,8 @@
 
 #include <chrono>
 #include <cstdint>
-#include <string>
-#include <system_error>
 
+#include <coterie/adapt/with_retry.hpp>
 #include <coterie/core/any_environment.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/expected.hpp>
@@ -16,7 +15,6 @@
 #include <coterie/retry/error.hpp>
 #include <coterie/retry/pipeline.hpp>
 #include <coterie/retry/retry_async.hpp>
-#include <coterie/retry/retry_call.hpp>
 #include <coterie/retry/retry_state.hpp>
 
 #include "retry/tasks.hpp"
@@ -27,57 +25,50 @@ using std::chrono::hours;
 
 namespace {
 
-using response = expected<int, int>;
+using response = expected<int, retry::error_class>;
 
 // Attempts begin after 0, 7, 14, 21 and 28 hours. The sixth would begin after the deadline of 30 hours.
 constexpr retry::retry_policy<retry::constant_backoff<>> policy{.backoff = {hours(7)},
                                                                 .max_attempts = 100};
 
-response unavailable(retry::attempt) { return coterie::unexpected(503); }
-test::task<response> await_unavailable(retry::attempt a) { co_return unavailable(a); }
-retry::failure transient(int) { return retry::error_class::transient; }
+response unavailable() { return coterie::unexpected(retry::error_class::transient); }
+test::task<response> await_unavailable() { co_return unavailable(); }
 
-struct timer_of {
-    test::event_loop* loop;
-    [[nodiscard]] auto sleep_until(steady_time t) const { return loop->sleep_until(t); }
-};
+/// Takes the steps of a call whose attempts all fail.
+void fail_each_attempt(auto call, const auto& env) {
+    while (call.begin_attempt()) {
+        if (const auto next = call.on_error(503, retry::error_class::transient))
+            env.sleep_until(*next);
+    }
+}
 
 }  // namespace
 
-TEST_CASE("each form of a call meets its deadline in the time of an environment") {
-    const test_environment env(1);
-    const auto until = retry::deadline::in(hours(30), env.now());
-    const retry::pipeline<> gates;
-    const auto check = [](const auto& result) {
-        CHECK(result.error().reason == retry::stop_reason::deadline);
-        CHECK(result.error().attempts == 5);
-    };
-    SECTION("retry_call") { check(retry::retry_call(policy, until, env, unavailable, transient)); }
-    SECTION("call") { check(gates.call(policy, until, env, unavailable, transient)); }
+TEMPLATE_TEST_CASE("each form of a call meets its deadline in the time of an environment", "",
+                   test_environment, any_environment) {
+    const test_environment held(1);
+    const TestType env = held;
+    test::event_loop loop;
+    retry::call_report report;
+    const retry::retry_options<> options{.until = retry::deadline::in(hours(30), env.now()),
+                                         .report = &report};
+    SECTION("with_retry") { CHECK_FALSE(adapt::with_retry(env, policy, unavailable, options)); }
     SECTION("retry_async") {
-        check(retry::retry_async<test::task, response>(policy, until, env, await_unavailable,
-                                                       transient)
-                  .result());
+        CHECK_FALSE(retry::retry_async<test::task, response>(retry::timer_environment{loop, env},
+                                                             policy, await_unavailable, options)
+                        .result());
     }
-    SECTION("call_async") {
-        check(
-            gates.call_async<test::task, response>(policy, until, env, await_unavailable, transient)
-                .result());
-    }
-    SECTION("start") {
-        auto call = gates.start(policy, until, test_environment(env));
-        while (call.begin_attempt()) {
-            if (const auto next = call.on_error(503, transient(503))) env.sleep_until(*next);
-        }
-    }
-    CHECK(env.elapsed() == hours(28));
+    SECTION("start") { fail_each_attempt(retry::pipeline<>().start(env, policy, options), env); }
+    CHECK(report.reason == retry::stop_reason::deadline);
+    CHECK(report.attempts == 5);
+    CHECK(held.elapsed() == hours(28));
+    CHECK(loop.timers() == 0);
 }
 
 TEST_CASE("the seed of an environment decides the jitter") {
     const auto time_of_call = [](std::uint64_t seed) {
         const test_environment env(seed);
-        CHECK_FALSE(retry::retry_call(retry::retry_policy<>(), {}, env, unavailable, transient)
-                        .has_value());
+        CHECK_FALSE(adapt::with_retry(env, {}, unavailable));
         return env.elapsed();
     };
     const auto first = time_of_call(1);
@@ -85,95 +76,45 @@ TEST_CASE("the seed of an environment decides the jitter") {
     CHECK(time_of_call(2) != first);
 }
 
-TEST_CASE("each form takes a policy in braces") {
+TEST_CASE("each form takes a policy and options in braces") {
     const test_environment env(1);
-    const retry::retry_environment here{env, env, env};
-    const retry::pipeline<> gates;
-    const auto check = [](const auto& result) { CHECK(result.error().attempts == 7); };
-    check(retry::retry_call({.max_attempts = 7}, {}, env, unavailable, transient));
-    check(retry::retry_call({.max_attempts = 7}, {}, here, unavailable, transient));
-    check(gates.call({.max_attempts = 7}, {}, env, unavailable, transient));
-    check(gates.call({.max_attempts = 7}, {}, here, unavailable, transient));
-
-    const auto check_task = [&](const auto& task) { check(task.result()); };
-    check_task(retry::retry_async<test::task, response>({.max_attempts = 7}, {}, env,
-                                                        await_unavailable, transient));
-    check_task(gates.call_async<test::task, response>({.max_attempts = 7}, {}, env,
-                                                      await_unavailable, transient));
-    check_task(retry::retry_async<test::task, response>({.max_attempts = 7}, {}, here,
-                                                        await_unavailable, transient));
-    check_task(gates.call_async<test::task, response>({.max_attempts = 7}, {}, here,
-                                                      await_unavailable, transient));
-
-    const auto check_steps = [&](auto& call) {
-        while (call.begin_attempt()) {
-            if (const auto next = call.on_error(503, transient(503))) env.sleep_until(*next);
-        }
-        CHECK(call.current().number == 7);
-    };
-    auto tested = gates.start({.max_attempts = 7}, {}, env);
-    auto own = gates.start({.max_attempts = 7}, {}, here);
-    check_steps(tested);
-    check_steps(own);
-}
-
-TEST_CASE("each form takes an any_environment first, and waits in the time of its test") {
-    const test_environment held(1);
-    const any_environment env = held;
-    const auto until = retry::deadline::in(hours(30), env.now());
-    const retry::pipeline<> gates;
-    test::event_loop loop;
-    const auto check = [](const auto& result) { CHECK(result.error().attempts == 5); };
-    SECTION("retry_call") { check(retry::retry_call(env, policy, until, unavailable, transient)); }
-    SECTION("call") { check(gates.call(env, policy, until, unavailable, transient)); }
-    SECTION("retry_async") {
-        check(retry::retry_async<test::task, response>(env, policy, until, await_unavailable,
-                                                       transient, timer_of{&loop})
-                  .result());
+    retry::call_report report;
+    SECTION("with_retry") {
+        CHECK_FALSE(adapt::with_retry(env, {.max_attempts = 7}, unavailable, {.report = &report}));
     }
-    SECTION("call_async") {
-        check(gates
-                  .call_async<test::task, response>(env, policy, until, await_unavailable,
-                                                    transient, timer_of{&loop})
-                  .result());
+    SECTION("retry_async") {
+        CHECK_FALSE(retry::retry_async<test::task, response>(env, {.max_attempts = 7},
+                                                             await_unavailable, {.report = &report})
+                        .result());
+    }
+    SECTION("retry_async with a class") {
+        CHECK_FALSE(retry::retry_async<test::task, response>(
+                        env, {.max_attempts = 7}, await_unavailable, retry::error_class::throttled,
+                        {.report = &report})
+                        .result());
     }
     SECTION("start") {
-        auto call = gates.start(env, policy, until);
-        while (call.begin_attempt()) {
-            if (const auto next = call.on_error(503, transient(503))) env.sleep_until(*next);
-        }
+        fail_each_attempt(retry::pipeline<>().start(env, {.max_attempts = 7}, {.report = &report}),
+                          env);
     }
-    CHECK(held.elapsed() == hours(28));
-    CHECK(loop.timers() == 0);
+    SECTION("start on the machine") {
+        fail_each_attempt(retry::pipeline<>().start({.max_attempts = 7}, {.report = &report}), env);
+    }
+    CHECK(report.attempts == 7);
 }
 
 TEST_CASE("a coroutine on the machine awaits its timer, and does not block") {
     test::event_loop loop;
-    const auto call = retry::retry_async<test::task, response>(
-        any_environment(), policy, {}, await_unavailable, transient, timer_of{&loop});
-    REQUIRE(loop.timers() == 1);
-    CHECK(loop.next_timer() > steady_clock::now() + hours(6));
-    loop.cancel_all();
-    REQUIRE(call.is_done());
-    CHECK(call.result().error().reason == retry::stop_reason::cancelled);
-}
-
-TEST_CASE("the exception of a failed call names the last error, and why the call has ended") {
-    const test_environment env(1);
-    const auto failing = []<class Error>(const Error& error) {
-        return [error](retry::attempt) { return expected<int, Error>(unexpect, error); };
+    retry::call_report report;
+    const auto check = [&](const auto& env) {
+        const auto call = retry::retry_async<test::task, response>(env, policy, await_unavailable,
+                                                                   {.report = &report});
+        REQUIRE(loop.timers() == 1);
+        CHECK(loop.next_timer() > steady_clock::now() + hours(6));
+        loop.cancel_all();
+        REQUIRE(call.is_done());
+        CHECK(report.reason == retry::stop_reason::cancelled);
     };
-    const auto always = [](const auto&) -> retry::failure { return retry::error_class::transient; };
-    const retry::retry_policy<> twice{.max_attempts = 2};
-    const std::string ending =
-        std::string(" (") + describe(retry::stop_reason::attempts_exhausted) + " after 2 attempts)";
-    const auto timed_out = std::make_error_code(std::errc::timed_out);
-
-    CHECK_THROWS_WITH(retry::retry_call(env, twice, {}, failing(503), always).value(),
-                      "503" + ending);
-    CHECK_THROWS_WITH(retry::retry_call(env, twice, {}, failing(timed_out), always).value(),
-                      timed_out.message() + ending);
-    CHECK_THROWS_WITH(
-        retry::pipeline<>().call(env, twice, {}, failing(std::string("a\nb")), always).value(),
-        "a\\nb" + ending);
+    check(retry::timer_environment{loop});
+    check(retry::timer_environment{loop, any_environment()});
 }

@@ -15,6 +15,7 @@
 #include <set>
 #include <string>
 
+#include <coterie/adapt/with_retry.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/core/text.hpp>
@@ -23,10 +24,12 @@
 #include <coterie/retry/concurrency_limit.hpp>
 #include <coterie/retry/error.hpp>
 #include <coterie/retry/pipeline.hpp>
+#include <coterie/retry/retry_async.hpp>
 #include <coterie/retry/token_bucket.hpp>
 
 #include "retry/scripted.hpp"
 #include "retry/tasks.hpp"
+#include "support/assembled_environment.hpp"
 #include "support/catch.hpp"
 #include "support/seed.hpp"
 
@@ -132,6 +135,13 @@ struct recording {
     }
 };
 
+struct running_call {
+    explicit running_call(const auto& begin) : task(begin(report)) {}
+
+    retry::call_report report;
+    test::task<test::scripted_result> task;
+};
+
 }  // namespace
 
 TEST_CASE("gates say what the attempts that reached the server say, and nothing else") {
@@ -160,18 +170,17 @@ TEST_CASE("gates say what the attempts that reached the server say, and nothing 
             expected.arrives(++last_id, clock.now());
             return server::arrival(there, last_id);
         };
-        const auto call = [&] {
-            return guards.call_async<test::task, test::scripted_result>(
-                policy, {}, retry::retry_environment{clock, sleeper, draws}, operation,
-                [](const retry::failure& f) { return f; });
+        const auto begin = [&](retry::call_report& report) {
+            return retry::retry_async<test::task, test::scripted_result>(
+                retry::timer_environment{sleeper, test::clock_environment(clock, draws)}, policy,
+                operation, retry::retry_options{.gates = guards, .report = &report});
         };
-        std::list<decltype(call())> calls;
+        std::list<running_call> calls;
         const auto settle = [&] {  // what is over makes room
-            std::erase_if(calls, [&](const auto& c) {
-                if (!c.is_done()) return false;
-                const auto& result = c.result();
-                if (!result && !result.error().error.error) {
-                    const auto by = result.error().error.refused_by;
+            std::erase_if(calls, [&](const running_call& c) {
+                if (!c.task.is_done()) return false;
+                if (c.report.refused_by) {
+                    const auto by = *c.report.refused_by;
                     ++seen[to_string(by)];
                     if (by == retry::gate_kind::throttle) expected.requests += 1;  // its own rule
                 }
@@ -186,7 +195,7 @@ TEST_CASE("gates say what the attempts that reached the server say, and nothing 
             clock.advance(std::chrono::milliseconds(uniform_between(random, 0, 300)));
             const double what = uniform_real(random);
             if (what < 0.5 || calls.empty()) {
-                calls.emplace_back(call());
+                calls.emplace_back(begin);
             } else if (what < 0.9) {
                 const auto [id, attempt] = *pick(there.waiting);
                 const auto result = test::play(test::random_script(random), 1);
@@ -237,15 +246,11 @@ TEST_CASE("a local storm does not close the way to a server that took all that r
         const auto calls = [&](int count) {
             int passed = 0;
             for (int i = 0; i < count; ++i) {
-                passed += guards.call(
-                                    retry::retry_policy<retry::constant_backoff<>>{
-                                        .backoff = retry::constant_backoff{}},
-                                    {}, retry::retry_environment{clock, sleeper, random},
-                                    [](retry::attempt) -> test::scripted_result { return 1; },
-                                    [](const retry::failure& f) { return f; })
-                                  .has_value()
-                              ? 1
-                              : 0;
+                const auto result = adapt::with_retry(
+                    test::sleeper_environment(clock, sleeper, random), {},
+                    []() -> test::scripted_result { return 1; },
+                    adapt::retry_options{.gates = guards});
+                if (result.has_value()) ++passed;
             }
             return passed;
         };

@@ -8,9 +8,9 @@
 #include <set>
 #include <stdexcept>
 #include <string>
-#include <system_error>
 #include <vector>
 
+#include <coterie/adapt/with_retry.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/core/sleeper.hpp>
@@ -19,11 +19,13 @@
 #include <coterie/retry/circuit_breaker.hpp>
 #include <coterie/retry/concurrency_limit.hpp>
 #include <coterie/retry/error.hpp>
+#include <coterie/retry/retry_async.hpp>
 #include <coterie/retry/retry_budget.hpp>
 #include <coterie/retry/token_bucket.hpp>
 
 #include "retry/scripted.hpp"
 #include "retry/tasks.hpp"
+#include "support/assembled_environment.hpp"
 #include "support/catch.hpp"
 #include "support/seed.hpp"
 
@@ -32,7 +34,6 @@ using namespace coterie;
 using retry::attempt;
 using retry::breaker_state;
 using retry::error_class;
-using retry::gate_error;
 using retry::gate_kind;
 using retry::pipeline;
 using retry::stop_reason;
@@ -62,8 +63,9 @@ struct workbench {
     manual_steady_clock clock{start};
     manual_sleeper<manual_steady_clock> sleeper{clock};
     rng random{1};
-    retry::retry_environment<manual_steady_clock, manual_sleeper<manual_steady_clock>, rng> here{
+    test::sleeper_environment<manual_steady_clock, manual_sleeper<manual_steady_clock>> env{
         clock, sleeper, random};
+    retry::call_report report;
 
     retry::circuit_breaker<> breaker{{.minimum_calls = 2, .open_for = 1h, .half_open_calls = 1}};
     retry::adaptive_throttle throttle;
@@ -75,7 +77,8 @@ struct workbench {
                         retry::rate_gate{bucket}, retry::concurrency_gate{limit}};
     }
     auto call(const auto& guards, auto operation) {
-        return guards.call(policy, {}, here, operation, [](error_class e) { return e; });
+        return adapt::with_retry(env, policy, operation,
+                                 adapt::retry_options{.gates = guards, .report = &report});
     }
 };
 
@@ -102,13 +105,15 @@ TEST_CASE("a breaker that opens ends the retries, and while it is open there is 
     const pipeline guards{retry::breaker_gate{b.breaker}};
     const auto first = b.call(guards, fails);
     CHECK(attempts == 2);
-    CHECK(first.error().reason == stop_reason::refused);
-    CHECK(first.error().error == gate_error<error_class>{std::nullopt, gate_kind::breaker});
-    CHECK(first.error().attempts == 3);
+    CHECK(first.error() == error_class::transient);
+    CHECK(b.report.reason == stop_reason::refused);
+    CHECK(b.report.refused_by == gate_kind::breaker);
+    CHECK(b.report.attempts == 2);
 
     const auto sleeps = b.sleeper.sleeps();
     const auto second = b.call(guards, fails);
-    CHECK(second.error().reason == stop_reason::refused);
+    CHECK(second.error() == error_class::refused);
+    CHECK(b.report.reason == stop_reason::refused);
     CHECK(attempts == 2);
     CHECK(b.sleeper.sleeps() == sleeps);
 }
@@ -119,9 +124,10 @@ TEST_CASE("a rate that is used up is not retried") {
         return coterie::unexpected(error_class::throttled);
     };
     const auto result = b.call(pipeline{retry::rate_gate{b.bucket}}, fails);
-    CHECK(result.error().error.refused_by == gate_kind::rate);
-    CHECK(result.error().reason == stop_reason::refused);
-    CHECK(result.error().attempts == 4);
+    CHECK(result.error() == error_class::throttled);
+    CHECK(b.report.refused_by == gate_kind::rate);
+    CHECK(b.report.reason == stop_reason::refused);
+    CHECK(b.report.attempts == 3);
 }
 
 TEST_CASE("the operation's own error comes back when the policy ends it") {
@@ -129,8 +135,8 @@ TEST_CASE("the operation's own error comes back when the policy ends it") {
     const auto result = b.call(pipeline<>{}, [](attempt) -> answer {
         return coterie::unexpected(error_class::transient);
     });
-    CHECK(result.error().reason == stop_reason::attempts_exhausted);
-    CHECK(result.error().error.error == error_class::transient);
+    CHECK(b.report.reason == stop_reason::attempts_exhausted);
+    CHECK(result.error() == error_class::transient);
 }
 
 TEST_CASE("gates that were passed get back what an inner one refused") {
@@ -143,7 +149,7 @@ TEST_CASE("gates that were passed get back what an inner one refused") {
 
     const pipeline guards{retry::breaker_gate{b.breaker}, retry::concurrency_gate{b.limit}};
     const auto refused = b.call(guards, [](attempt) -> answer { return 1; });
-    CHECK(refused.error().error.refused_by == gate_kind::concurrency);
+    CHECK((!refused && b.report.refused_by == gate_kind::concurrency));
     CHECK(b.breaker.state(b.clock.now()) == breaker_state::half_open);
 
     b.limit.release();  // the one probe was not used up
@@ -167,11 +173,9 @@ TEST_CASE("what each class of error tells each gate") {
         INFO(describe(r.e));
         workbench b;
         b.breaker.on_success(b.breaker.try_acquire(start).value(), start);
-        const auto once = retry::retry_policy<retry::constant_backoff<>>{
-            .backoff = retry::constant_backoff{}, .max_attempts = 1};
-        (void)b.all().call(
-            once, {}, b.here, [&](attempt) -> answer { return coterie::unexpected(r.e); },
-            [](error_class e) { return e; });
+        const auto fail = [&]() -> answer { return coterie::unexpected(r.e); };
+        CHECK_FALSE(adapt::with_retry(b.env, {.max_attempts = 1}, fail,
+                                      adapt::retry_options{.gates = b.all()}));
         CHECK(b.breaker.tally(start) ==
               retry::call_tally{1 + r.breaker_calls, r.breaker_failures, 0});
         CHECK((b.throttle.reject_probability(start) > 0) == r.counts_against);
@@ -192,11 +196,14 @@ struct guarded_services {
     retry::token_bucket bucket{{.per_second = 0.3, .burst = 3}, start};
     retry::concurrency_limit limit{{.initial = 1, .max = 5}};
     test::decisions seen;
-    retry::no_budget endless;
+    retry::call_report report;
 
     auto guards() {
         return pipeline{retry::breaker_gate{breaker}, retry::throttle_gate{throttle},
                         retry::rate_gate{bucket}, retry::concurrency_gate{limit}};
+    }
+    auto options() {
+        return retry::retry_options{.gates = guards(), .observer = seen, .report = &report};
     }
     std::string state(steady_time now) {
         return std::string(describe(breaker.state(now))) + " " +
@@ -207,24 +214,33 @@ struct guarded_services {
 };
 
 /// What came of a call, as text.
-std::string text_of(const auto& result) {
+std::string text_of(const test::scripted_result& result, const retry::call_report& report) {
     if (result.has_value()) return std::to_string(*result);
-    const auto& e = result.error();
-    return to_string(e.reason) + " " + std::to_string(e.attempts) + " " +
-           (e.error.error ? to_string(e.error.error->what) : to_string(e.error.refused_by));
+    return to_string(report.reason.value()) + " " + std::to_string(report.attempts) + " " +
+           (report.refused_by ? to_string(*report.refused_by) : to_string(result.error().what));
 }
-
-constexpr auto as_it_is = [](const retry::failure& f) { return f; };
 
 auto call_async(test::event_loop& loop, guarded_services& s, const auto& rules,
                 const test::script& script) {
-    return s.guards().template call_async<test::task, test::scripted_result>(
-        rules, {}, retry::retry_environment{loop.clock, loop, s.random, s.endless, s.seen},
+    return retry::retry_async<test::task, test::scripted_result>(
+        test::environment_of(loop, s.random), rules,
         [&](attempt a) {
             return test::scripted_attempt{{&loop, loop.clock.now() + 50ms},
                                           test::play(script, a.number)};
         },
-        as_it_is);
+        s.options());
+}
+
+auto call_blocking(manual_steady_clock& clock, guarded_services& s, const auto& rules,
+                   const test::script& script) {
+    manual_sleeper sleeper(clock);
+    return adapt::with_retry(
+        test::sleeper_environment(clock, sleeper, s.random), rules,
+        [&](attempt a) {
+            clock.advance(50ms);
+            return test::play(script, a.number);
+        },
+        s.options());
 }
 
 }  // namespace
@@ -238,32 +254,22 @@ TEST_CASE("through gates both drivers decide alike, and leave the gates alike") 
         const std::uint64_t seed = random();
         guarded_services blocking(seed), async(seed);
         manual_steady_clock clock(start);
-        manual_sleeper sleeper(clock);
         test::event_loop loop;
         for (int i = 0; i < 20; ++i) {
             const test::script script = test::random_script(random);
             const auto pause = std::chrono::milliseconds(uniform_between(random, 0, 3000));
             clock.advance(pause);
             loop.clock.advance(pause);
-            const auto expected = blocking.guards().call(
-                some, {},
-                retry::retry_environment{clock, sleeper, blocking.random, blocking.endless,
-                                         blocking.seen},
-                [&](attempt a) {
-                    clock.advance(50ms);
-                    return test::play(script, a.number);
-                },
-                as_it_is);
+            const auto expected = call_blocking(clock, blocking, some, script);
             const auto t = call_async(loop, async, some, script);
             while (loop.run_one()) {
             }
             REQUIRE(t.is_done());
-            REQUIRE(text_of(t.result()) == text_of(expected));
+            REQUIRE(text_of(t.result(), async.report) == text_of(expected, blocking.report));
             REQUIRE(loop.clock.now() == clock.now());
             REQUIRE(async.state(clock.now()) == blocking.state(clock.now()));
-            endings.insert(expected ? "success" : to_string(expected.error().reason));
-            if (!expected && !expected.error().error.error)
-                endings.insert(to_string(expected.error().error.refused_by));
+            if (expected) endings.insert("success");
+            if (blocking.report.refused_by) endings.insert(to_string(*blocking.report.refused_by));
         }
         CHECK(async.seen.lines == blocking.seen.lines);
         CHECK(async.random == blocking.random);
@@ -285,7 +291,7 @@ TEST_CASE("a coroutine that is destroyed while it waits for the server leaves th
         CHECK((!t.is_done() && s.limit.in_flight() == 1));
         const auto refused = call_async(loop, s, policy, succeeds);
         REQUIRE(refused.is_done());
-        CHECK(text_of(refused.result()) == "refused by the client 1 concurrency limit");
+        CHECK(text_of(refused.result(), s.report) == "refused by the client 0 concurrency limit");
     }
     CHECK(s.limit.in_flight() == 0);
     CHECK(s.breaker.tally(start).calls == 0);
@@ -316,13 +322,13 @@ TEST_CASE("a coroutine that throws has failed, before its first wait or after it
         guarded_services s(1);
         test::event_loop loop;
         retry::concurrency_budget budget;
-        const auto t = s.guards().call_async<test::task, test::scripted_result>(
-            policy, {}, retry::retry_environment{loop.clock, loop, s.random, budget},
+        const auto t = retry::retry_async<test::task, test::scripted_result>(
+            test::environment_of(loop, s.random), policy,
             [&](attempt) {
                 if (!waits) throw std::runtime_error("down");
                 return throwing_attempt{{&loop, start}};
             },
-            as_it_is);
+            retry::retry_options{.gates = s.guards(), .budget = budget});
         CHECK(loop.run_one() == waits);
         REQUIRE(t.is_done());
         CHECK_THROWS_AS(t.result(), std::runtime_error);
@@ -343,40 +349,27 @@ TEST_CASE("a gate that throws says nothing about the service, and no permit is l
     CHECK((b.limit.in_flight() == 0 && b.breaker.tally(start).calls == 0));
 }
 
-TEST_CASE("without time for the first attempt no gate is asked, whatever the type of the error") {
-    struct no_default {
-        explicit no_default(int) {}
-    };
-    using result = coterie::expected<int, no_default>;
-    const auto transient = [](const no_default&) { return error_class::transient; };
-    const retry::deadline passed(start);
+TEST_CASE("without time for the first attempt no gate is asked") {
     workbench b;
     test::event_loop loop;
+    const retry::retry_options late{
+        .until = retry::deadline(start), .gates = b.all(), .report = &b.report};
     int attempts = 0;
-    const auto blocking = b.all().call(
-        policy, passed, b.here, [&](attempt) -> result { return ++attempts; }, transient);
-    const auto async = b.all().call_async<test::task, result>(
-        policy, passed, retry::retry_environment{loop.clock, loop, b.random},
-        [&](attempt) -> test::task<result> { co_return ++attempts; }, transient);
-    REQUIRE((attempts == 0 && async.is_done()));
-    for (const auto& e : {blocking.error(), async.result().error()}) {
-        CHECK((e.reason == stop_reason::deadline && e.attempts == 0 && !e.may_be_done));
-        CHECK((!e.error.error && e.error.refused_by == retry::refused_by_deadline));
-    }
-    CHECK(b.bucket.tokens(start) == 3);
-
-    const auto late_error = [&]<class E>(E) {
-        const auto operation = [](attempt) -> coterie::expected<int, E> { return 1; };
-        const auto classify = [](const E&) { return error_class::transient; };
-        return retry::retry_call(policy, passed, b.here, operation, classify).error().error;
+    const auto check = [&](const answer& result) {
+        CHECK(result == coterie::unexpected(error_class::refused));
+        CHECK(b.report.reason == stop_reason::deadline);
+        CHECK((b.report.attempts == 0 && !b.report.may_be_done));
+        CHECK(b.report.refused_by == retry::refused_by_deadline);
+        b.report = {};
     };
-    CHECK(late_error(std::error_code()) == std::errc::timed_out);
-    CHECK(late_error(std::errc()) == std::errc::timed_out);
-
-    // Without a pipeline only the operation can make such an error.
-    CHECK(retry::retry_call(
-              policy, passed, b.here, [&](attempt) -> result { return ++attempts; }, transient) ==
-          1);
+    check(adapt::with_retry(b.env, policy, [&]() -> answer { return ++attempts; }, late));
+    const auto async = retry::retry_async<test::task, answer>(
+        test::environment_of(loop, b.random), policy,
+        [&]() -> test::task<answer> { co_return ++attempts; }, late);
+    REQUIRE(async.is_done());
+    check(async.result());
+    CHECK(attempts == 0);
+    CHECK(b.bucket.tokens(start) == 3);
 }
 
 TEST_CASE("a Retry-After is spread through gates too, in both drivers") {
@@ -389,14 +382,8 @@ TEST_CASE("a Retry-After is spread through gates too, in both drivers") {
         while (loop.run_one()) {
         }
         manual_steady_clock clock(start);
-        manual_sleeper sleeper(clock);
-        (void)blocking.guards().call(
-            policy, {}, retry::retry_environment{clock, sleeper, blocking.random},
-            [&](attempt a) {
-                clock.advance(50ms);
-                return test::play(throttled, a.number);
-            },
-            as_it_is);
+        CHECK(call_blocking(clock, blocking, policy, throttled).has_value() ==
+              t.result().has_value());
         CHECK((clock.now() >= start + 10s && loop.clock.now() == clock.now()));
         ends.insert(clock.now());
     }
@@ -419,17 +406,15 @@ struct quota_gate {
 
 TEST_CASE("a gate that holds its own state keeps it from one blocking call to the next") {
     workbench b;
-    const pipeline guards{quota_gate{}};
+    const adapt::retry_options options{.gates = pipeline{quota_gate{}}};
+    const auto succeed = []() -> answer { return 1; };
     for (const bool passes : {true, true, false})
-        CHECK(b.call(guards, [](attempt) -> answer { return 1; }).has_value() == passes);
+        CHECK(adapt::with_retry(b.env, policy, succeed, options).has_value() == passes);
 }
 
 TEST_CASE("a call without a value goes through as well") {
     workbench b;
-    const auto result = b.all().call(
-        policy, {}, b.here, [](attempt) -> coterie::expected<void, int> { return {}; },
-        [](int) { return error_class::transient; });
-    CHECK(result.has_value());
+    CHECK(b.call(b.all(), [] { return coterie::expected<void, error_class>(); }).has_value());
 }
 
 TEST_CASE("gates have names") {

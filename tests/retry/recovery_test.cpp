@@ -16,13 +16,14 @@
 #include <coterie/retry/call_window.hpp>
 #include <coterie/retry/circuit_breaker.hpp>
 #include <coterie/retry/concurrency_limit.hpp>
-#include <coterie/retry/deadline.hpp>
 #include <coterie/retry/error.hpp>
 #include <coterie/retry/pipeline.hpp>
+#include <coterie/retry/retry_async.hpp>
 #include <coterie/retry/retry_state.hpp>
 #include <coterie/retry/token_bucket.hpp>
 
 #include "retry/tasks.hpp"
+#include "support/assembled_environment.hpp"
 #include "support/catch.hpp"
 
 using namespace coterie;
@@ -49,7 +50,6 @@ std::chrono::nanoseconds recovery_time(const auto& gates, retry::error_class out
                                        milliseconds latency, std::uint64_t seed = 1) {
     test::event_loop loop;
     rng random(seed);
-    const retry::retry_environment here{loop.clock, loop, random};
     const retry::retry_policy policy{.max_attempts = 1};
     const steady_time healthy = start + minutes(10);
     const auto operation = [&](retry::attempt) {
@@ -58,8 +58,9 @@ std::chrono::nanoseconds recovery_time(const auto& gates, retry::error_class out
                                 now < healthy ? response(coterie::unexpect, outage) : 1};
     };
     const auto begin = [&] {
-        return gates.template call_async<test::task, response>(
-            policy, retry::deadline(), here, operation, [](retry::error_class e) { return e; });
+        return retry::retry_async<test::task, response>(test::environment_of(loop, random), policy,
+                                                        operation,
+                                                        retry::retry_options{.gates = gates});
     };
     std::list<decltype(begin())> in_flight;
     steady_time last_refusal = steady_time::min();
@@ -131,7 +132,7 @@ TEST_CASE("a rate limit recovers as soon as it has a token") {
     const retry::retry_policy policy;
     const auto passes = [&] {
         return retry::pipeline{retry::rate_gate{bucket}}
-            .start(policy, {}, retry::retry_environment{loop.clock, loop, random})
+            .start(test::clock_environment(loop.clock, random), policy)
             .begin_attempt();
     };
     for (int refused = 0; refused < 1000; ++refused) REQUIRE(!passes());

@@ -10,15 +10,16 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/adapt/with_retry.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/core/sleeper.hpp>
 #include <coterie/retry/backoff.hpp>
 #include <coterie/retry/retry_budget.hpp>
-#include <coterie/retry/retry_call.hpp>
 
 #include "retry/scripted.hpp"
 #include "retry/tasks.hpp"
+#include "support/assembled_environment.hpp"
 #include "support/catch.hpp"
 #include "support/seed.hpp"
 
@@ -27,7 +28,6 @@ using namespace coterie;
 using retry::attempt;
 using retry::deadline;
 using retry::failure;
-using retry::retry_environment;
 using retry::stop_reason;
 using test::event_loop;
 using test::script;
@@ -39,30 +39,27 @@ namespace {
 
 constexpr steady_time start(1000s);
 
-template <class Budget, class Observer, class Backoff>
-auto run_async(event_loop& loop, const retry::retry_policy<Backoff>& policy, deadline until,
-               const script& s, rng& random, Budget& budget, Observer& observer) {
+auto run_async(event_loop& loop, const auto& policy, const script& s, rng& random,
+               const auto& options) {
     return retry::retry_async<task, scripted_result>(
-        policy, until, retry_environment{loop.clock, loop, random, budget, observer},
+        test::environment_of(loop, random), policy,
         [&loop, &s](attempt a) {
             const auto takes = s[std::min<std::size_t>(a.number, s.size()) - 1].takes;
             return scripted_attempt{{&loop, loop.clock.now() + takes}, test::play(s, a.number)};
         },
-        [](const failure& f) { return f; });
+        options);
 }
 
-template <class Budget, class Observer, class Backoff>
-auto run_blocking(manual_steady_clock& clock, const retry::retry_policy<Backoff>& policy,
-                  deadline until, const script& s, rng& random, Budget& budget,
-                  Observer& observer) {
+auto run_blocking(manual_steady_clock& clock, const auto& policy, const script& s, rng& random,
+                  const auto& options) {
     manual_sleeper sleeper(clock);
-    return retry::retry_call(
-        policy, until, retry_environment{clock, sleeper, random, budget, observer},
+    return adapt::with_retry(
+        test::sleeper_environment(clock, sleeper, random), policy,
         [&](attempt a) {
             clock.advance(s[std::min<std::size_t>(a.number, s.size()) - 1].takes);
             return test::play(s, a.number);
         },
-        [](const failure& f) { return f; });
+        options);
 }
 
 template <class Backoff>
@@ -80,11 +77,18 @@ void compare_drivers(const Backoff& backoff, const char* name) {
         const deadline until(start + std::chrono::milliseconds(uniform_between(random, 0, 20'000)));
         rng draws(random()), same_draws = draws;
         test::decisions blocking, async;
+        retry::call_report report, async_report;
 
         manual_steady_clock clock(start);
-        const auto expected = run_blocking(clock, policy, until, s, draws, budgets[0], blocking);
+        const auto expected = run_blocking(
+            clock, policy, s, draws,
+            retry::retry_options{
+                .until = until, .budget = budgets[0], .observer = blocking, .report = &report});
         event_loop loop;
-        const auto t = run_async(loop, policy, until, s, same_draws, budgets[1], async);
+        const auto t = run_async(
+            loop, policy, s, same_draws,
+            retry::retry_options{
+                .until = until, .budget = budgets[1], .observer = async, .report = &async_report});
         while (loop.run_one()) {
         }
         REQUIRE(t.is_done());
@@ -92,13 +96,14 @@ void compare_drivers(const Backoff& backoff, const char* name) {
         if (expected.has_value()) {
             CHECK(*t.result() == *expected);
         } else {
-            CHECK(t.result().error().reason == expected.error().reason);
-            CHECK(t.result().error().attempts == expected.error().attempts);
+            CHECK(t.result().error().what == expected.error().what);
         }
+        CHECK(async_report.reason == report.reason);
+        CHECK(async_report.attempts == report.attempts);
         CHECK(async.lines == blocking.lines);
         CHECK(loop.clock.now() == clock.now());
         CHECK(draws == same_draws);
-        ++endings[expected.has_value() ? "success" : describe(expected.error().reason)];
+        ++endings[report.reason ? describe(*report.reason) : "success"];
     }
     CHECK(budgets[0].tokens() == budgets[1].tokens());
     CHECK(endings.size() >= 8);  // all but a cancelled sleep has happened
@@ -121,14 +126,15 @@ TEST_CASE("a cancelled timer ends the call, and its places in the budget") {
     event_loop loop;
     rng random(1);
     retry::concurrency_budget budget;
-    test::decisions seen;
-    const auto t = run_async(loop, plain, {}, fails_once, random, budget, seen);
+    retry::call_report report;
+    const auto t = run_async(loop, plain, fails_once, random,
+                             retry::retry_options{.budget = budget, .report = &report});
     CHECK(loop.run_one());
     CHECK((!t.is_done() && loop.timers() == 1 && budget.retries() == 1));
     loop.cancel_all();
     REQUIRE(t.is_done());
-    CHECK(t.result().error().reason == stop_reason::cancelled);
-    CHECK(t.result().error().attempts == 1);
+    CHECK(t.result().error().what == retry::error_class::transient);
+    CHECK((report.reason == stop_reason::cancelled && report.attempts == 1));
     CHECK((budget.calls() == 0 && budget.retries() == 0));
 }
 
@@ -136,9 +142,9 @@ TEST_CASE("a coroutine that is destroyed while it waits gives its places back") 
     retry::concurrency_budget budget;
     event_loop loop;
     rng random(1);
-    retry::no_observer nobody;
     {
-        const auto t = run_async(loop, plain, {}, fails_once, random, budget, nobody);
+        const auto t =
+            run_async(loop, plain, fails_once, random, retry::retry_options{.budget = budget});
         CHECK(loop.run_one());
         CHECK((budget.calls() == 1 && budget.retries() == 1));
     }
@@ -148,12 +154,11 @@ TEST_CASE("a coroutine that is destroyed while it waits gives its places back") 
 TEST_CASE("a thousand calls wait on one thread") {
     event_loop loop;
     rng random(1);
-    retry::no_budget endless;
-    retry::no_observer nobody;
-    using running = decltype(run_async(loop, plain, {}, fails_once, random, endless, nobody));
+    const retry::retry_options<> none;
+    using running = decltype(run_async(loop, plain, fails_once, random, none));
     std::vector<running> calls;
     for (int i = 0; i < 1000; ++i)
-        calls.push_back(run_async(loop, plain, {}, fails_once, random, endless, nobody));
+        calls.push_back(run_async(loop, plain, fails_once, random, none));
     while (loop.run_one()) {
     }
     CHECK(std::all_of(calls.begin(), calls.end(), [](const running& t) { return t.is_done(); }));

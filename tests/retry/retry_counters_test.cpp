@@ -7,15 +7,13 @@
 #include <thread>
 #include <vector>
 
-#include <coterie/core/clock.hpp>
-#include <coterie/core/random.hpp>
-#include <coterie/core/sleeper.hpp>
+#include <coterie/adapt/with_retry.hpp>
+#include <coterie/core/test_environment.hpp>
 #include <coterie/retry/backoff.hpp>
-#include <coterie/retry/deadline.hpp>
 #include <coterie/retry/error.hpp>
-#include <coterie/retry/retry_call.hpp>
 #include <coterie/retry/retry_state.hpp>
 
+#include "retry/scripted.hpp"  // IWYU pragma: keep
 #include "support/catch.hpp"
 
 using namespace coterie;
@@ -38,19 +36,16 @@ constexpr retry::retry_policy<retry::constant_backoff<retry::no_jitter>> counted
 
 static_assert(retry::observer<retry_counters>);
 
-TEST_CASE("counters follow the calls of retry_call") {
-    manual_steady_clock clock;
-    manual_sleeper sleeper(clock);
-    rng random(1);
-    retry::no_budget budget;
+TEST_CASE("counters follow the calls of with_retry") {
+    const test_environment env(1);
     retry_counters counters;
-    const retry::retry_environment env{clock, sleeper, random, budget, counters};
     const auto call = [&](unsigned failures, error_class e) {
-        const auto operation = [&](retry::attempt a) -> coterie::expected<int, int> {
-            if (a.number <= failures) return coterie::unexpected(503);
+        const auto operation = [&](retry::attempt a) -> coterie::expected<int, error_class> {
+            if (a.number <= failures) return coterie::unexpected(e);
             return 0;
         };
-        return retry::retry_call(counted_policy, {}, env, operation, [&](int) { return e; });
+        return adapt::with_retry(env, counted_policy, operation,
+                                 adapt::retry_options{.observer = counters});
     };
     CHECK(call(0, error_class::transient).has_value());
     CHECK(call(1, error_class::throttled).has_value());
@@ -65,7 +60,7 @@ TEST_CASE("counters follow the calls of retry_call") {
     CHECK(counters.retries(error_class::permanent) == 0);
     CHECK(counters.stops(stop_reason::attempts_exhausted) == 1);
     CHECK(counters.stops(stop_reason::permanent_error) == 1);
-    CHECK(counters.backoff() == clock.now().time_since_epoch());
+    CHECK(counters.backoff() == env.elapsed());
 }
 
 TEST_CASE("counters leave out an attempt that never started") {

@@ -1,9 +1,13 @@
 // SPDX-License-Identifier: BSL-1.0
 
 #include <chrono>
+#include <cstdint>
 #include <optional>
+#include <set>
+#include <system_error>
 #include <vector>
 
+#include <coterie/adapt/with_retry.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/random.hpp>
@@ -12,9 +16,9 @@
 #include <coterie/retry/deadline.hpp>
 #include <coterie/retry/error.hpp>
 #include <coterie/retry/hedging_policy.hpp>
-#include <coterie/retry/retry_call.hpp>
 #include <coterie/retry/retry_state.hpp>
 
+#include "retry/scripted.hpp"
 #include "support/catch.hpp"
 
 using namespace coterie;
@@ -78,7 +82,6 @@ TEST_CASE("throttled follows each later backoff, also in a copy") {
         const retry::retry_policy<Backoff> shared{.backoff = first};
         auto copy = shared;
         copy.backoff = later;
-        CHECK(shared.throttled == first);
         CHECK(throttled_wait(copy) == throttled_wait<Backoff>({.backoff = later}));
         CHECK(throttled_wait(copy) != throttled_wait(shared));
     };
@@ -93,15 +96,18 @@ TEST_CASE("a throttled backoff that was set stays, even if it equals the first b
     exact_policy policy{.backoff = slow};
     SECTION("at construction") { policy = {.backoff = slow, .throttled = slow}; }
     SECTION("by assignment") { policy.throttled = policy.backoff; }
-    SECTION("by one field") { policy.throttled.cap = hours(1); }
+    SECTION("by one field") { policy.throttled.base = seconds(30); }
     policy.backoff = quick;
     CHECK(throttled_wait(policy) == seconds(30));
 }
 
-TEST_CASE("a throttled backoff stays if its equality misses what was set") {
-    retry::retry_policy<floored_backoff> policy{.backoff = {quick}};
-    policy.throttled.floor = seconds(5);
-    CHECK(throttled_wait(policy) == seconds(6));
+TEST_CASE("a throttled backoff of your own stays, even if it equals the default of its type") {
+    floored_backoff floored;
+    floored.floor = seconds(5);
+    CHECK(throttled_wait<floored_backoff>({.backoff = {quick}, .throttled = floored}) ==
+          seconds(5) + std::chrono::milliseconds(100));
+    CHECK(throttled_wait<own_backoff>({.backoff = {hours(1)}, .throttled = own_backoff{}}) ==
+          seconds(0));
 }
 
 TEST_CASE("an attempt gets the least of its timeout and the time that is left") {
@@ -161,26 +167,66 @@ TEST_CASE("a call ends with its total time or its deadline, and reports the serv
     const exact_policy policy{
         .backoff = quick, .max_attempts = retry::unlimited_attempts, .total_time = seconds(10)};
     std::vector<nanoseconds> remaining;
-    const auto fail = [&](retry::attempt a) -> expected<int, int> {
+    const auto fail = [&](retry::attempt a) -> test::scripted_result {
         remaining.push_back(a.remaining);
-        return coterie::unexpected(429);
-    };
-    const auto classify = [](int) {
-        return retry::failure(error_class::throttled, nanoseconds(5));
+        return coterie::unexpected(retry::failure(error_class::throttled, nanoseconds(5)));
     };
 
     retry::call_report report;
-    retry::retry_environment here{env, env, env};
-    here.report = &report;
-    CHECK(retry::retry_call(policy, {}, here, fail, classify).error().reason ==
-          stop_reason::deadline);
+    const auto attempts_within = [&](nanoseconds time) {
+        const auto until = retry::deadline::in(time, env.now());
+        CHECK_FALSE(adapt::with_retry(env, policy, fail, {.until = until, .report = &report}));
+        CHECK(report.reason == stop_reason::deadline);
+        return report.attempts;
+    };
+    CHECK(attempts_within(no_limit) == 4);
     CHECK(report.retry_after == nanoseconds(5));
     CHECK(remaining == std::vector<nanoseconds>{seconds(10), seconds(9), seconds(7), seconds(3)});
+    CHECK(attempts_within(seconds(2)) == 2);
+    CHECK(attempts_within(hours(2)) == 4);
+}
 
-    const auto soon = retry::deadline::in(seconds(2), env.now());
-    CHECK(retry::retry_call(policy, soon, env, fail, classify).error().attempts == 2);
-    const auto late = retry::deadline::in(hours(2), env.now());
-    CHECK(retry::retry_call(policy, late, env, fail, classify).error().attempts == 4);
+TEST_CASE("with unlimited attempts, a call outlasts an outage of most of its total time") {
+    // Without the shortened wait, a fifth of these calls would give up, and some would start an attempt too late.
+    const retry::retry_policy<> policy{.max_attempts = retry::unlimited_attempts,
+                                       .total_time = seconds(10)};
+    const nanoseconds outage = GENERATE(seconds(5), seconds(8));
+    for (std::uint64_t seed = 0; seed < 1000; ++seed) {
+        const test_environment env(seed);
+        const auto connect = [&](retry::attempt a) {
+            if (env.elapsed() < outage) return std::errc::connection_refused;
+            return a.remaining < seconds(1) ? std::errc::timed_out : std::errc();
+        };
+        REQUIRE(adapt::with_retry(env, policy, connect) == std::errc());
+    }
+}
+
+TEST_CASE("only an unlimited call shortens a wait, only once, and never one for the server") {
+    exact_policy policy{.backoff = slow,
+                        .max_attempts = retry::unlimited_attempts,
+                        .min_attempt_time = seconds(2),
+                        .total_time = seconds(13)};
+    const auto too_late = coterie::unexpected(stop_reason::deadline);
+    const auto first_wait = [&](error_class e, std::optional<nanoseconds> asked = {}) {
+        return retry::retry_state(policy, steady_time()).on_failure({}, e, asked, rng(1));
+    };
+
+    std::set<steady_time> starts;
+    for (std::uint64_t seed = 0; seed < 100; ++seed) {
+        retry::retry_state call(policy, steady_time());
+        const steady_time at = call.on_failure({}, error_class::transient, {}, rng(seed)).value();
+        CHECK((at >= steady_time(seconds(9)) && at <= steady_time(seconds(10))));
+        CHECK(call.on_failure(at, error_class::transient, {}, rng(seed)) == too_late);
+        starts.insert(at);
+    }
+    CHECK(starts.size() == 100);
+
+    CHECK(first_wait(error_class::throttled) == too_late);
+    CHECK(first_wait(error_class::transient, seconds(12)) == too_late);
+    SECTION("a limit of attempts") { policy.max_attempts = 1000; }
+    SECTION("no time to spare") { policy.total_time = seconds(3); }
+    SECTION("an attempt that needs all time") { policy.min_attempt_time = no_limit; }
+    CHECK(first_wait(error_class::transient) == too_late);
 }
 
 TEST_CASE("the backoff starts anew after a healthy attempt") {

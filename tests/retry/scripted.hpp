@@ -13,8 +13,21 @@
 #include <coterie/core/expected.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/core/text.hpp>
+#include <coterie/retry/attempt.hpp>
 #include <coterie/retry/error.hpp>
-#include <coterie/retry/retry_call.hpp>
+#include <coterie/retry/result_traits.hpp>
+
+// A failure and a class stand for the errors that have them.
+template <>
+struct coterie::retry::result_traits<coterie::retry::failure> {
+    static failure classify(const failure& f) { return f; }
+    static failure refused(gate_kind /*by*/) { return error_class::refused; }
+};
+template <>
+struct coterie::retry::result_traits<coterie::retry::error_class> {
+    static failure classify(error_class e) { return e; }
+    static error_class refused(gate_kind /*by*/) { return error_class::refused; }
+};
 
 namespace coterie::test {
 

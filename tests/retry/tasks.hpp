@@ -12,8 +12,11 @@
 #include <utility>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/random.hpp>
+#include <coterie/retry/retry_async.hpp>
 
 #include "retry/scripted.hpp"
+#include "support/assembled_environment.hpp"
 
 namespace coterie::test {
 
@@ -113,6 +116,11 @@ public:
 private:
     std::multimap<steady_time, std::pair<std::coroutine_handle<>, waiting*>> timers_;
 };
+
+/// Returns the environment of a coroutine that waits on the loop.
+inline auto environment_of(event_loop& loop, rng& random) {
+    return retry::timer_environment{loop, clock_environment(loop.clock, random)};
+}
 
 /// Awaits as long as an attempt takes, then gives what comes of it.
 struct scripted_attempt : event_loop::waiting {

@@ -16,9 +16,9 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/core/sleeper.hpp>
-#include <coterie/retry/attempt.hpp>
 #include <coterie/retry/retry_policy.hpp>
 
+#include "support/assembled_environment.hpp"
 #include "support/catch.hpp"
 #include "support/data.hpp"
 
@@ -75,7 +75,7 @@ int successes_after_restart(const auto& call, const auto& start_server) {
             steady_clock clock;
             blocking_sleeper sleeper;
             rng random(seed);
-            return call(retry::retry_environment{clock, sleeper, random});
+            return call(sleeper_environment(clock, sleeper, random));
         }));
     }
     std::this_thread::sleep_for(restart_time);

@@ -24,13 +24,11 @@
 #include <fmt/format.h>
 #include <CLI/CLI.hpp>
 
+#include <coterie/adapt/with_retry.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/random.hpp>
-#include <coterie/core/sleeper.hpp>
 #include <coterie/retry/backoff.hpp>
-#include <coterie/retry/deadline.hpp>
 #include <coterie/retry/error.hpp>
-#include <coterie/retry/retry_call.hpp>
 #include <coterie/retry/retry_state.hpp>
 
 #include "common/arguments.hpp"
@@ -159,19 +157,17 @@ private:
         // What is done twice is the same as what is done once, if nobody writes between, or nobody cares.
         const bool is_idempotent = c.what == load_action::read ||
                                    (!options_->is_recorded() && c.what != load_action::increment);
-        const retry::retry_policy policy{
-            .backoff = retry::exponential_backoff{.base = 20ms, .cap = 1s},
-            .max_attempts = 1'000'000,
-            .is_idempotent = is_idempotent};
-        coterie::steady_clock clock;
-        coterie::blocking_sleeper sleeper;
         const steady_time invoked = coterie::steady_clock::now();
         steady_time deadline = invoked + nanoseconds_of(options_->patience);
         // A judge wants to know how each request ends. Others want to be back in time.
         if (!options_->is_recorded()) deadline = std::min(deadline, std::max(end_, invoked + 1s));
-        auto result = retry::retry_call(
-            policy, retry::deadline::in(deadline - invoked, invoked),
-            retry::retry_environment{clock, sleeper, random_},
+        const retry::retry_policy policy{
+            .backoff = retry::exponential_backoff{.base = 20ms, .cap = 1s},
+            .max_attempts = 1'000'000,
+            .is_idempotent = is_idempotent,
+            .total_time = deadline - invoked};
+        auto result = coterie::adapt::with_retry(
+            policy,
             [&](retry::attempt) -> std::expected<load_answer, load_answer> {
                 load_answer a = target_->call(c);
                 if (a.outcome == load_outcome::done) return a;
@@ -185,8 +181,7 @@ private:
                                                     : retry::error_class::transient;
             });
         const steady_time ended = coterie::steady_clock::now();
-        load_answer a = result.has_value() ? *std::move(result) : std::move(result.error().error);
-        if (!result.has_value() && result.error().attempts == 0) a.outcome = load_outcome::not_done;
+        load_answer a = result.has_value() ? *std::move(result) : std::move(result.error());
         if (a.outcome == load_outcome::done) {
             ++all_->done;
             const std::chrono::duration<float, std::milli> took = ended - planned;

@@ -10,7 +10,7 @@
 // gRPC does not tell whether a request was sent, so a call that is not idempotent is not retried while its server is down.
 // Let it wait with `context.set_wait_for_ready(true)`, and give its policy a `total_time`, which alone ends that wait.
 // grpc_call takes CANCELLED as `ambiguous`, because a server that shuts down cancels calls. If you cancel a context
-// yourself, first stop the call's stop_token_sleeper.
+// yourself, first request the stop of the call's stop_token_environment.
 
 #include <chrono>
 #include <optional>
@@ -20,10 +20,10 @@
 #include <grpcpp/client_context.h>
 #include <grpcpp/support/status.h>
 
-#include <coterie/adapt/detail/retry/result_attempts.hpp>
 #include <coterie/adapt/with_retry.hpp>  // IWYU pragma: export
 #include <coterie/core/clock.hpp>
 #include <coterie/retry/classify.hpp>
+#include <coterie/retry/detail/classification.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
@@ -32,7 +32,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 /// `Rpc` takes a `grpc::ClientContext&`, whose deadline is that of the attempt, and returns a grpc::Status. Thread safety:
 /// none.
 template <class Rpc>
-class grpc_call : public detail::protocol_call {
+class grpc_call : public retry::detail::protocol_call {
 public:
     explicit grpc_call(Rpc rpc) : rpc_(std::move(rpc)) {}
 

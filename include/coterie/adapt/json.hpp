@@ -22,7 +22,7 @@
 //
 // The C++ type of a policy selects the kind of backoff, jitter and window. proportional_jitter adds the key `jitter`,
 // from 0 to 1. A missing key takes its default even with `get_to`; in `throttled`, it takes the value from `backoff`.
-// unlimited_attempts is 4294967295.
+// The constants "no_limit", "unlimited_attempts" and "automatic" are strings with their names.
 
 #include <concepts>
 #include <type_traits>

@@ -1,19 +1,29 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// A sleeper whose wait another thread can end, for code that runs under std::jthread or has a std::stop_token. It fits
-// wherever the library takes a sleeper.
+// Waits that another thread can end, for code that runs under std::jthread or has a std::stop_token. The environment fits
+// wherever the library takes one, as a retried call does, and the sleeper wherever it takes a sleeper.
+//
+//   const auto error = adapt::with_retry(adapt::stop_token_environment(token), policy, connect);
 //
 //   adapt::stop_token_sleeper sleeper(token);
 //   if (!sleeper.sleep_until(steady_clock::now() + 5s)) return;   // stop was requested
 
 #include <chrono>
 #include <condition_variable>
+#include <cstddef>
+#include <cstdint>
 #include <mutex>
+#include <span>
 #include <stop_token>
 #include <utility>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/entropy.hpp>
+#include <coterie/core/environment.hpp>
+#include <coterie/core/expected.hpp>
+#include <coterie/core/sleeper.hpp>
+#include <coterie/core/system_environment.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
@@ -53,6 +63,48 @@ private:
     }
 
     std::stop_token token_;
+};
+
+/// Another environment, by default the machine, whose waits end as soon as a std::stop_token requests a stop.
+///
+/// Thread safety: that of the other environment.
+template <waiting_environment Environment = system_environment>
+class stop_token_environment {
+public:
+    using result_type = std::uint64_t;
+
+    /// `sleeper_fits` reads these three.
+    static constexpr bool is_manual = coterie::detail::manual<Environment>;
+    static constexpr bool is_blocking = coterie::detail::blocking<Environment>;
+    static constexpr bool shares_time_with_copies = true;
+
+    explicit stop_token_environment(std::stop_token token, Environment env = {})
+        : token_(std::move(token)), env_(std::move(env)) {}
+
+    /// Sleep. Returns: true when it is time; false as soon as a stop is requested, also if that was before.
+    bool sleep_until(steady_time t) const {
+        if (!env_.is_simulated()) return stop_token_sleeper(token_).sleep_until(t);
+        return !token_.stop_requested() && env_.sleep_until(t) && !token_.stop_requested();
+    }
+    bool sleep_for(saturated_nanoseconds d) const { return sleep_until(saturating_add(now(), d)); }
+
+    /// The clocks and the randomness of the other environment.
+    [[nodiscard]] steady_time now() const noexcept { return env_.now(); }
+    [[nodiscard]] wall_time wall_now() const noexcept { return env_.wall_now(); }
+    [[nodiscard]] bool is_simulated() const noexcept { return env_.is_simulated(); }
+    [[nodiscard]] expected<void, entropy_errc> fill(std::span<std::byte> out) const noexcept {
+        return env_.fill(out);
+    }
+    void reseed() const noexcept {
+        if constexpr (requires { env_.reseed(); }) env_.reseed();
+    }
+    result_type operator()() const noexcept { return env_(); }
+    [[nodiscard]] static constexpr result_type min() noexcept { return Environment::min(); }
+    [[nodiscard]] static constexpr result_type max() noexcept { return Environment::max(); }
+
+private:
+    std::stop_token token_;
+    Environment env_;
 };
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

@@ -1,26 +1,17 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// What every form of a retried call takes and returns: its environment, the attempt, the class of an error, and the
-// last error. The forms are in retry_call.hpp, retry_async.hpp and call_state.hpp.
+// What the forms of a retried call share: the attempt, the class of an error, and the report.
 
 #include <chrono>
 #include <cstdint>
 #include <optional>
-#include <string>
-#include <type_traits>
-#include <utility>
 
 #include <coterie/core/clock.hpp>
-#include <coterie/core/detail/error_text.hpp>
 #include <coterie/core/detail/platform.hpp>
-#include <coterie/core/detail/printer.hpp>
-#include <coterie/core/random.hpp>
-#include <coterie/core/sleeper.hpp>
 #include <coterie/retry/deadline.hpp>
 #include <coterie/retry/error.hpp>
 #include <coterie/retry/gate_outcome.hpp>
-#include <coterie/retry/retry_state.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
@@ -53,8 +44,6 @@ struct failure {
     /// reads it from text or a date.
     std::optional<std::chrono::nanoseconds> retry_after = std::nullopt;
 
-    /// Makes the failure of a call that was not sent: `refused`.
-    constexpr failure() noexcept : what(error_class::refused) {}
     // NOLINTNEXTLINE(google-explicit-constructor): the class alone is the usual case
     constexpr failure(error_class e,
                       std::optional<std::chrono::nanoseconds> after = std::nullopt) noexcept
@@ -76,20 +65,6 @@ struct failed_attempt {
     friend bool operator==(const failed_attempt&, const failed_attempt&) = default;
 };
 
-/// The last error of a call, and why there was no further attempt.
-template <class E>
-struct retry_error {
-    /// The error of the last attempt. If `attempts` is 0, it is `E()`, or `timed_out` for std::errc and std::error_code.
-    E error;
-    stop_reason reason;
-    /// The number of attempts. It is 0 if the deadline left no time for the first one.
-    std::uint32_t attempts;
-    /// Whether a failed attempt may have taken effect; see `call_report::may_be_done`.
-    bool may_be_done = false;
-
-    friend bool operator==(const retry_error&, const retry_error&) = default;
-};
-
 /// What became of a call. It is written when the call returns or throws.
 struct call_report {
     /// How often the operation ran.
@@ -105,71 +80,4 @@ struct call_report {
     std::optional<gate_kind> refused_by = std::nullopt;
 };
 
-/// The clock, sleeper, random generator, budget and observer of a call.
-///
-/// All of them must outlive the call. Without a budget, retries are not limited. An environment can
-/// be all of the first three: `retry_environment{env, env, env, budget}`.
-template <monotonic_clock Clock, class Sleeper, random_bit_generator Random,
-          budget Budget = no_budget, observer Observer = no_observer>
-struct retry_environment {
-    static_assert(sleeper_fits<Sleeper, Clock&>,
-                  "A manual clock stands still during a real sleep, so no deadline comes. Use "
-                  "coterie::test_environment, or manual_sleeper.");
-
-    Clock& clock;
-    Sleeper& sleeper;
-    Random& random;
-    Budget& budget = detail::endless_budget;
-    Observer& observer = detail::nobody;
-    /// Where to write what became of the call. Concurrent calls cannot share it.
-    call_report* report = nullptr;
-};
-
-// --- details ---------------------------------------------------------------------------------------
-
-namespace detail {
-
-/// A failure, with what the library's own forms know beyond its class.
-struct attempt_failure : failure {
-    /// The attempt may have taken effect, whatever its class.
-    bool may_be_done = false;
-    /// The caller has cancelled the whole call, and not only this attempt.
-    bool is_call_cancelled = false;
-};
-
-/// Converts the result of a `classify`.
-template <class Classified>
-constexpr attempt_failure to_attempt_failure(Classified classified) {
-    if constexpr (std::is_same_v<Classified, attempt_failure>) {
-        return classified;
-    } else {
-        return {failure(std::move(classified))};
-    }
-}
-
-}  // namespace detail
-
-#if COTERIE_DETAIL_AGGREGATE_GUIDES
-template <class Clock, class Sleeper, class Random, class... Rest>
-retry_environment(Clock&, Sleeper&, Random&, Rest&...)
-    -> retry_environment<Clock, Sleeper, Random, Rest...>;
-#endif
-
-/// Gives the exception of `value()` its text.
-template <class E>
-void append_error_text(std::string& out, const retry_error<E>& error) {
-    coterie::detail::append_printed(out, error);
-}
-
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::retry
-
-template <class E>
-struct coterie::detail::printer<coterie::retry::retry_error<E>> {
-    static void write(auto& out, const retry::retry_error<E>& x) {
-        // Without an attempt, the error is only a placeholder.
-        if (x.attempts == 0) return out(x.reason, " before the first attempt");
-        put_error(out, x.error);
-        out(" (", x.reason, " after ", x.attempts, x.attempts == 1 ? " attempt" : " attempts",
-            x.may_be_done ? "; may be done)" : ")");
-    }
-};

@@ -113,17 +113,6 @@ private:
     double low_to_high_;  // divided once, and not for each delay
 };
 
-namespace detail {
-
-/// Tells the copy that a retry_policy makes for `throttled` from an equal backoff that the program has set.
-struct backoff_origin {
-    bool is_inherited = false;
-
-    friend constexpr bool operator==(backoff_origin, backoff_origin) noexcept { return true; }
-};
-
-}  // namespace detail
-
 /// Waits equally long before each attempt.
 ///
 /// The default does not wait. Requires: delay >= 0.
@@ -131,7 +120,6 @@ template <jitter Jitter = no_jitter>
 struct constant_backoff {
     std::chrono::nanoseconds delay{};
     [[no_unique_address]] Jitter jitter{};
-    detail::backoff_origin origin{};  ///< Not an option: retry_policy sets it.
 
     /// The state; there is nothing to remember.
     struct state_type {
@@ -156,7 +144,6 @@ struct linear_backoff {
     std::chrono::nanoseconds step{};
     std::chrono::nanoseconds cap = automatic;
     [[no_unique_address]] Jitter jitter{};
-    detail::backoff_origin origin{};  ///< Not an option: retry_policy sets it.
 
     /// The number of steps that were taken.
     struct state_type {
@@ -183,7 +170,6 @@ struct exponential_backoff {
     std::chrono::nanoseconds cap = automatic;
     double multiplier = 2;
     [[no_unique_address]] Jitter jitter{};
-    detail::backoff_origin origin{};  ///< Not an option: retry_policy sets it.
 
     /// The next ceiling as a multiple of the base. So two policies with different bases can share the state.
     struct state_type {
@@ -221,7 +207,6 @@ struct decorrelated_jitter {
     std::chrono::nanoseconds base = automatic;
     std::chrono::nanoseconds cap = automatic;
     clamp_order clamp = clamp_order::before_draw;
-    detail::backoff_origin origin{};  ///< Not an option: retry_policy sets it.
 
     /// The last delay; zero before the first.
     struct state_type {

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// One call with its retries and its gates, as steps that never wait. It makes every decision of retry_call(),
-// retry_async() and a pipeline, which are loops around it. An event loop takes the same steps from its callbacks:
+// One call with its retries and its gates, as steps that never wait. It makes every decision of the other forms of a
+// retried call, which are loops around it. An event loop takes the same steps from its callbacks:
 //
-//   auto call = gates.start(policy, until, here);                  // see pipeline.hpp
+//   auto call = gates.start(policy, options);                      // see pipeline.hpp
 //   if (call.begin_attempt()) send(call.current());                // at first, and when the timer fires
 //   if (const auto at = call.on_error(error, classify(error))) timer.start(*at);    // or call.on_success()
+//
+// If the call fails, ask may_be_done() before you report an error: the last one does not tell of the earlier attempts.
 //
 // An attempt that is cancelled after its `remaining` is a timeout: the gates count it, and an idempotent call goes on.
 // An earlier cancellation ends the call. It counts only as a slow call of a breaker, and only if it took `slow_after`.
@@ -16,18 +18,14 @@
 // that call.
 
 #include <chrono>
-#include <concepts>
 #include <cstdint>
 #include <exception>
 #include <optional>
-#include <tuple>
 #include <utility>
 
 #include <coterie/core/clock.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/retry/attempt.hpp>  // IWYU pragma: export
-#include <coterie/retry/backoff.hpp>
-#include <coterie/retry/deadline.hpp>
 #include <coterie/retry/detail/passage.hpp>
 #include <coterie/retry/error.hpp>
 #include <coterie/retry/gate_outcome.hpp>
@@ -45,23 +43,27 @@ struct error_hook {
     }
 };
 
+template <class Result, class Environment, class Policy, class Options>
+class retried_call;
+
 }  // namespace detail
 
 /// Decides for one call whether an attempt may start, and tells the gates, the budget and the observer its result.
 ///
 /// Callbacks race with a cancellation. So each step does nothing once the call has ended, or if it was taken already.
 ///
-/// `Environment` is a retry_environment, whose sleeper is not used. `Gates` is a tuple of gates, or a reference to one.
-/// The policy, the parts of the environment and the protections behind the gates must outlive the call. Thread safety:
-/// none.
-template <backoff_policy Backoff, class Environment, class Gates = std::tuple<>>
+/// `Environment`, `Policy` and `Gates`, which is a tuple, are each held as a value or as a reference. The budget, the
+/// observer, the report and the protections behind the gates must outlive the call. Thread safety: none.
+template <class Environment, class Policy, class Gates, budget Budget, observer Observer>
 class call_state {
 public:
-    /// Begins the call. Requires: a valid policy.
-    constexpr call_state(const retry_policy<Backoff>& policy, deadline until,
-                         const Environment& here, Gates gates = {})
-        : here_(here),
-          retries_(policy, here.clock.now(), until, here.budget, here.observer),
+    /// Begins the call, with all retry_options but their gates; see pipeline::start. Requires: a valid policy.
+    constexpr call_state(Environment env, Policy policy, Gates gates, const auto& options)
+        : env_(std::forward<Environment>(env)),
+          policy_(std::forward<Policy>(policy)),
+          observer_(&options.observer),
+          report_(options.report),
+          retries_(policy_, env_.now(), options.until, options.budget, options.observer),
           gates_(std::forward<Gates>(gates)) {
         count_exceptions();
     }
@@ -71,7 +73,7 @@ public:
 
     /// Ends the call. An attempt in flight has failed if an exception unwinds the stack, and is cancelled otherwise.
     constexpr ~call_state() {
-        if (call_report* const report = wanted_report()) write(*report);
+        if (report_ != nullptr) write(*report_);
         if constexpr (watches_destruction) {
             if (!has_ended()) end_unfinished();
         }
@@ -83,12 +85,11 @@ public:
     [[nodiscard]] constexpr bool begin_attempt() {
         if (has_ended() || is_in_flight_) return false;
         if (has_gates || retries_.remaining() != no_limit) {
-            const steady_time now = here_.clock.now();
+            const steady_time now = env_.now();
             if (!keep_reason(retries_.on_wake(now, true, last_class_))) return false;
             if (!enter_gates(now)) return false;
         }
-        count_exceptions();
-        is_in_flight_ = true;
+        admit();
         return true;
     }
 
@@ -100,7 +101,7 @@ public:
     /// Reports that the attempt succeeded. The call has ended.
     constexpr void on_success() {
         if (has_ended()) return;
-        const steady_time now = here_.clock.now();
+        const steady_time now = env_.now();
         is_in_flight_ = false;
         gates_.leave(now, gate_outcome::answered);
         has_succeeded_ = true;
@@ -111,29 +112,20 @@ public:
     template <class E>
     [[nodiscard]] constexpr expected<steady_time, stop_reason> on_error(const E& error,
                                                                         const failure& f) {
-        return on_error(error, detail::attempt_failure{f});
-    }
-
-    /// Does the same for the library's own forms.
-    template <class E, std::same_as<detail::attempt_failure> Failure>
-    [[nodiscard]] constexpr expected<steady_time, stop_reason> on_error(const E& error,
-                                                                        const Failure& f) {
-        if (f.is_call_cancelled) cancel();
         if (has_ended() || is_waiting()) return next_step();
-        const steady_time now = here_.clock.now();
+        const steady_time now = env_.now();
         failed_attempt failed{retries_.attempts(), retries_.class_at(now, f.what), std::nullopt};
         retry_after_ = f.retry_after;
-        if (f.may_be_done) may_be_done_ = true;
         end_attempt(now, {failed.what, f.retry_after});
         if (!has_ended()) failed.delay = retry_at_ - now;
-        detail::error_hook<E>::tell(here_.observer, error, failed);
+        detail::error_hook<E>::tell(*observer_, error, failed);
         return next_step();
     }
 
     /// Cancels the whole call: the attempt in flight, or the wait for the next one.
     constexpr void cancel() {
         if (has_ended()) return;
-        const steady_time now = here_.clock.now();
+        const steady_time now = env_.now();
         if (is_in_flight_) {
             leave_gates(now, error_class::cancelled);
             retry_after_.reset();
@@ -166,9 +158,12 @@ public:
     }
 
 private:
+    template <class, class, class, class>
+    friend class detail::retried_call;
+
     static constexpr bool has_gates = detail::passage<Gates>::has_gates;
     static constexpr bool has_hook =
-        requires(Environment here) { here.observer.on_destroyed(1U, stop_reason::cancelled); };
+        requires(Observer& watcher) { watcher.on_destroyed(1U, stop_reason::cancelled); };
     static constexpr bool watches_destruction = has_gates || has_hook;
 
     [[nodiscard]] constexpr bool is_waiting() const noexcept {
@@ -177,8 +172,13 @@ private:
 
     // A coroutine may resume on another thread, or inside a handler, so each attempt counts anew.
     constexpr void count_exceptions() noexcept {
-        if (watches_destruction || wanted_report() != nullptr)
+        if (watches_destruction || report_ != nullptr)
             exceptions_before_ = std::uncaught_exceptions();
+    }
+
+    constexpr void admit() noexcept {
+        count_exceptions();
+        is_in_flight_ = true;
     }
 
     [[nodiscard]] bool has_thrown() const noexcept {
@@ -191,11 +191,6 @@ private:
 
     [[nodiscard]] constexpr std::uint32_t attempts_begun() const noexcept {
         return retries_.attempts() - (!has_ended() && is_waiting() ? 1 : 0);
-    }
-
-    [[nodiscard]] constexpr call_report* wanted_report() const noexcept {
-        if constexpr (requires { here_.report; }) return here_.report;
-        return nullptr;
     }
 
     void write(call_report& report) const noexcept {
@@ -212,13 +207,13 @@ private:
         [[maybe_unused]] const std::uint32_t attempts = attempts_begun();
         if (!is_in_flight_) {
             // If a user's gate has thrown, other gates still wait for their permits.
-            gates_.leave(here_.clock.now(), gate_outcome::nothing);
+            gates_.leave(env_.now(), gate_outcome::nothing);
         } else if (has_thrown()) {
-            gates_.leave(here_.clock.now(), gate_outcome::failed);
+            gates_.leave(env_.now(), gate_outcome::failed);
         } else {
-            leave_gates(here_.clock.now(), error_class::cancelled);
+            leave_gates(env_.now(), error_class::cancelled);
         }
-        if constexpr (has_hook) here_.observer.on_destroyed(attempts, unfinished_reason());
+        if constexpr (has_hook) observer_->on_destroyed(attempts, unfinished_reason());
     }
 
     /// Returns whether the call goes on.
@@ -229,7 +224,7 @@ private:
 
     constexpr bool enter_gates([[maybe_unused]] steady_time now) {
         if constexpr (has_gates) {
-            refused_by_ = gates_.try_enter(now, here_.random);
+            refused_by_ = gates_.try_enter(now, std::as_const(env_));
             if (refused_by_) end_attempt(now, error_class::refused);
         }
         return !refused_by_;
@@ -243,7 +238,7 @@ private:
     constexpr void end_attempt(steady_time now, const failure& f) {
         leave_gates(now, f.what);
         last_class_ = f.what;
-        const auto next = retries_.on_failure(now, f.what, f.retry_after, here_.random);
+        const auto next = retries_.on_failure(now, f.what, f.retry_after, std::as_const(env_));
         if (keep_reason(next)) retry_at_ = *next;
     }
 
@@ -258,9 +253,11 @@ private:
         }
     }
 
-    Environment here_;
-    decltype(retry_state(std::declval<const retry_policy<Backoff>&>(), steady_time(), deadline(),
-                         here_.budget, here_.observer)) retries_;
+    Environment env_;
+    Policy policy_;
+    Observer* observer_;
+    call_report* report_;
+    retry_state<decltype(policy_.backoff), Budget, Observer> retries_;
     detail::passage<Gates> gates_;
     error_class last_class_ = error_class::refused;
     steady_time retry_at_;

@@ -6,12 +6,8 @@
 
 #include <concepts>
 #include <cstdint>
-#include <optional>
-#include <string>
 
 #include <coterie/core/clock.hpp>
-#include <coterie/core/detail/error_text.hpp>
-#include <coterie/core/detail/printer.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/retry/error.hpp>
 
@@ -59,15 +55,6 @@ concept gate = requires(const G& g, steady_time now, rng& random) {
     g.leave(*g.try_enter(now, random), now, gate_outcome::answered);
 };
 
-/// The error of a call through gates: the error of the operation, or the gate.
-template <class E>
-struct gate_error {
-    std::optional<E> error;
-    gate_kind refused_by{};  ///< the gate that refused the call; it counts only if `error` is empty
-
-    friend bool operator==(const gate_error&, const gate_error&) = default;
-};
-
 /// Returns what an error of this class says about the service.
 [[nodiscard]] constexpr gate_outcome outcome_of(error_class e) noexcept {
     switch (e) {
@@ -81,19 +68,4 @@ struct gate_error {
     return gate_outcome::nothing;
 }
 
-// --- details ---------------------------------------------------------------------------------------
-
-/// Gives the exception of `value()` its text.
-template <class E>
-void append_error_text(std::string& out, const gate_error<E>& error) {
-    coterie::detail::append_printed(out, error);
-}
-
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::retry
-
-template <class E>
-struct coterie::detail::printer<coterie::retry::gate_error<E>> {
-    static void write(auto& out, const retry::gate_error<E>& x) {
-        x.error.has_value() ? put_error(out, *x.error) : out("refused: ", x.refused_by);
-    }
-};

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// What adapt::with_retry() knows about the result of an operation. The traits of other libraries' results are in
+// What a retried call knows about the result of its operation. The traits of other libraries' results are in
 // adapt/abseil.hpp, adapt/grpc.hpp and adapt/httplib.hpp.
 
 #include <concepts>
@@ -23,8 +23,11 @@ namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 /// - `failure classify(result)` gives the class of a failed result. It may take the `wall_time` as a second argument.
 /// - `Result refused(gate_kind)` makes the result of a call that a gate or the deadline allowed no attempt.
 ///
-/// The error type of an `expected` needs only `classify`, and `refused` if it has no default constructor. If a result
-/// wraps its error, `error(result)` returns a reference to that, whose type then has the `classify`.
+/// Only a call with retry_options can be refused, and so needs `refused`. The error type of an `expected` needs no `is_ok`.
+/// If a result wraps its error, `error(result)` returns a reference to that, whose type then has the `classify`.
+///
+/// A call keeps its first `ambiguous` result while it retries. So let a failed result hold nothing that the next attempt
+/// needs, such as a connection of a pool.
 template <class Result>
 struct result_traits {};
 
@@ -83,14 +86,10 @@ template <class T, class E>
 struct result_traits<expected<T, E>> {
     static bool is_ok(const expected<T, E>& r) noexcept { return r.has_value(); }
     static const E& error(const expected<T, E>& r) noexcept { return r.error(); }
-    [[nodiscard]] static expected<T, E> refused([[maybe_unused]] gate_kind by)
-        requires detail::refusable<E> || std::default_initializable<E>
+    [[nodiscard]] static expected<T, E> refused(gate_kind by)
+        requires detail::refusable<E>
     {
-        if constexpr (detail::refusable<E>) {
-            return expected<T, E>(unexpect, result_traits<E>::refused(by));
-        } else {
-            return expected<T, E>(unexpect);
-        }
+        return expected<T, E>(unexpect, result_traits<E>::refused(by));
     }
 };
 

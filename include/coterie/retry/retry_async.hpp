@@ -1,32 +1,65 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// Retries as a coroutine. It is the same loop as in retry_call.hpp, but it awaits the operation and a timer, and
-// blocks no thread. You give the type of the task, the operation and the timer:
+// adapt::with_retry() for any type of coroutine. It awaits the operation and a timer of yours, and blocks no thread. You
+// name the type of the task, and the result that `co_await operation(attempt)` gives:
 //
-//   asio::awaitable<...> get = retry::retry_async<asio::awaitable, result>(policy, until, here, operation, classify);
+//   task<result> get = retry::retry_async<task, result>(retry::timer_environment{timer}, policy, operation);
 //
-// `co_await operation(attempt)` must give a expected. `co_await here.sleeper.sleep_until(t)` must give false if
-// the wait was cancelled, and otherwise true.
+// Asio's coroutines need no timer: see adapt/asio_retry.hpp.
 
 #include <coroutine>  // IWYU pragma: keep
-#include <tuple>
-#include <type_traits>
+#include <optional>
 #include <utility>
 
+#include <coterie/core/detail/platform.hpp>
 #include <coterie/core/environment.hpp>
 #include <coterie/core/sleeper.hpp>
-#include <coterie/retry/backoff.hpp>
-#include <coterie/retry/call_state.hpp>
-#include <coterie/retry/deadline.hpp>
-#include <coterie/retry/detail/call_environment.hpp>
-#include <coterie/retry/detail/call_result.hpp>
-#include <coterie/retry/retry_call.hpp>
-#include <coterie/retry/retry_state.hpp>
+#include <coterie/core/system_environment.hpp>
+#include <coterie/retry/attempt.hpp>  // IWYU pragma: export
+#include <coterie/retry/backoff.hpp>  // IWYU pragma: export
+#include <coterie/retry/detail/retried_call.hpp>
+#include <coterie/retry/pipeline.hpp>       // IWYU pragma: export
+#include <coterie/retry/result_traits.hpp>  // IWYU pragma: export
+#include <coterie/retry/retry_state.hpp>    // IWYU pragma: export
 
 namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
+/// The environment of retry_async(): a timer, and the clocks and the randomness of `env`.
+template <class Timer, environment Environment = system_environment>
+struct timer_environment {
+    /// `co_await timer.sleep_until(t)` waits for the steady time `t`, and gives false if it was cancelled. It must outlive
+    /// the call.
+    Timer& timer;
+    /// A test_environment, also within an any_environment, advances its time in place of the timer's wait.
+    Environment env{};
+};
+
+#if COTERIE_DETAIL_AGGREGATE_GUIDES
+template <class Timer>
+timer_environment(Timer&) -> timer_environment<Timer>;
+template <class Timer, class Environment>
+timer_environment(Timer&, Environment) -> timer_environment<Timer, Environment>;
+#endif
+
 namespace detail {
+
+template <class Timer, class Environment>
+const Environment& without_timer(const timer_environment<Timer, Environment>& timed) {
+    return timed.env;
+}
+template <environment Environment>
+const Environment& without_timer(const Environment& env) {
+    static_assert(coterie::detail::manual<Environment> && waiting_environment<Environment>,
+                  "Only a test_environment waits without blocking the event loop. Pass "
+                  "retry::timer_environment{timer, env}");
+    return env;
+}
+
+template <class T>
+concept coroutine_environment = environment<T> || requires(T timed) { timed.timer; };
+
+}  // namespace detail
 
 // g++ warns that the frame of this coroutine holds the user's lambda, which has no linkage.
 #if defined(__GNUC__) && !defined(__clang__)
@@ -34,96 +67,44 @@ namespace detail {
 #pragma GCC diagnostic ignored "-Wsubobject-linkage"
 #endif
 
-/// Does what make_attempts() does, as a coroutine that owns its arguments.
-template <template <class...> class Task, class Result, class Reported, class Policy,
-          class Environment, class Gates, class Operation, class Classify>
-Task<retried<Reported>> await_attempts(Policy policy, deadline until, Environment here, Gates gates,
-                                       Operation operation, Classify classify) {
-    using failed = Reported::error_type;
-    call_state call(policy, until, here, std::move(gates));
-    if constexpr (std::is_default_constructible_v<failed>) {
-        if (!call.begin_attempt()) co_return detail::refusal<failed>(call);
-    }
-    for (;;) {
-        Result result = co_await operation(call.current());
-        if (result.has_value()) {
-            call.on_success();
-            co_return detail::succeeded<retried<Reported>>(result);
+/// Awaits an operation, and retries it while it gives an error that the policy allows to retry.
+///
+/// `env` is a timer_environment or a test_environment. The other arguments and the result are those of
+/// adapt::with_retry(). The coroutine owns its arguments. If it is destroyed while it waits, the call ends, and the
+/// gates and the budget get their places back.
+template <template <class...> class Task, class Result, detail::coroutine_environment Environment,
+          backoff_policy Backoff = exponential_backoff<>, class Operation,
+          detail::classifier Classify,
+          detail::call_options Options = detail::default_options<Result>>
+[[nodiscard]] Task<Result> retry_async(Environment env, retry_policy<Backoff> policy,
+                                       Operation operation, Classify classify,
+                                       Options options = Options()) {
+    auto call = detail::begin_call<Result>(detail::without_timer(env), policy, options);
+    while (call.begin_attempt()) {
+        Result result = co_await detail::start_attempt(operation, call.current());
+        const auto next = call.end_attempt(std::move(result), operation, classify);
+        if (!next) break;
+        std::optional<bool> is_time = detail::skip_to(detail::without_timer(env), *next);
+        if constexpr (!environment<Environment>) {
+            if (!is_time) is_time = co_await env.timer.sleep_until(*next);
         }
-        const auto& error = result.error();
-        if (const auto next = call.on_error(error, detail::to_attempt_failure(classify(error)))) {
-            using sleeper_type = std::remove_cvref_t<decltype(here.sleeper)>;
-            bool is_time = false;
-            if constexpr (environment<sleeper_type>) {
-                static_assert(coterie::detail::manual<sleeper_type>,
-                              "Only a test_environment waits without blocking the event loop. Pass "
-                              "the environment as the first argument, and a timer as the last");
-                if constexpr (waiting_environment<sleeper_type>)
-                    is_time = here.sleeper.sleep_until(*next);
-            } else if constexpr (is_timer_in<sleeper_type>) {
-                if (const auto skipped = here.sleeper.skip_to(*next)) {
-                    is_time = *skipped;
-                } else {
-                    is_time = co_await here.sleeper.timer.sleep_until(*next);
-                }
-            } else {
-                is_time = co_await here.sleeper.sleep_until(*next);
-            }
-            if (!is_time) call.cancel();
-        }
-        if (!call.begin_attempt())
-            co_return detail::last_error<failed>(call, std::move(result.error()));
+        if (is_time != true) call.cancel();
     }
+    co_return call.take_result();
 }
 
 #if defined(__GNUC__) && !defined(__clang__)
 #pragma GCC diagnostic pop
 #endif
 
-}  // namespace detail
-
-/// Calls an operation until it succeeds or the policy says to stop, as a coroutine.
-///
-/// It does what retry_call() does. `Task<...>` is the type of the coroutine, and `Result` the expected that the
-/// operation gives. Policy, operation and classification are copied into the coroutine. The parts of the environment
-/// must outlive it. If the coroutine is destroyed while it waits, the call ends, and the budget gets its places back.
-template <template <class...> class Task, class Result,
-          backoff_policy Backoff = exponential_backoff<>, class Clock, class Sleeper, class Random,
-          class Budget, class Observer, class Operation, class Classify>
-[[nodiscard]] Task<detail::retried<Result>> retry_async(
-    retry_policy<Backoff> policy, deadline until,
-    retry_environment<Clock, Sleeper, Random, Budget, Observer> here, Operation operation,
-    Classify classify) {
-    return detail::await_attempts<Task, Result, Result>(
-        std::move(policy), until, here, std::tuple(), std::move(operation), std::move(classify));
-}
-
-/// Does the same in an environment.
-///
-/// `co_await timer.sleep_until(t)` waits for the environment's steady time, and gives false if it was cancelled. A
-/// test_environment, also within an any_environment, advances its time instead, and the coroutine does not suspend. Only
-/// with a plain test_environment may the timer be left out.
-template <template <class...> class Task, class Result, environment Environment,
-          backoff_policy Backoff = exponential_backoff<>, class Operation, class Classify,
-          class... Timer>
-[[nodiscard]] Task<detail::retried<Result>> retry_async(const Environment& env,
-                                                        retry_policy<Backoff> policy,
-                                                        deadline until, Operation operation,
-                                                        Classify classify, Timer... timer) {
-    return detail::await_attempts<Task, Result, Result>(
-        std::move(policy), until, detail::awaiting_parts(env, std::move(timer)...), std::tuple(),
-        std::move(operation), std::move(classify));
-}
-
-/// Takes a test_environment in the place of a retry_environment.
-template <template <class...> class Task, class Result,
-          backoff_policy Backoff = exponential_backoff<>, environment Environment, class Operation,
-          class Classify>
-[[nodiscard]] Task<detail::retried<Result>> retry_async(retry_policy<Backoff> policy,
-                                                        deadline until, const Environment& env,
-                                                        Operation operation, Classify classify) {
-    return retry::retry_async<Task, Result>(env, std::move(policy), until, std::move(operation),
-                                            std::move(classify));
+/// Does the same with the error classes of result_traits.
+template <template <class...> class Task, class Result, detail::coroutine_environment Environment,
+          backoff_policy Backoff = exponential_backoff<>, class Operation,
+          detail::call_options Options = detail::default_options<Result>>
+[[nodiscard]] Task<Result> retry_async(const Environment& env, const retry_policy<Backoff>& policy,
+                                       Operation operation, const Options& options = Options()) {
+    return retry::retry_async<Task, Result>(env, policy, std::move(operation), detail::by_traits(),
+                                            options);
 }
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::retry

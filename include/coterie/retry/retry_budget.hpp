@@ -6,7 +6,7 @@
 // stops them when failures are many.
 //
 //   retry::ratio_budget budget;                                  // one for each service that is called
-//   retry::retry_state call(policy, now, until, budget);         // or put it into the retry_environment
+//   retry::retry_state call(policy, now, until, budget);         // or put it into the retry_options
 //
 // Threads may share all budgets, without a lock. A retry that is refused costs nothing.
 

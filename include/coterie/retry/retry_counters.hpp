@@ -5,7 +5,7 @@
 // to a service, and export it with adapt/prometheus_retry.hpp or read it for another metrics library.
 //
 //   retry::retry_counters counters;
-//   const retry::retry_environment env{clock, sleeper, random, budget, counters};
+//   const auto user = adapt::with_retry(policy, find_user, adapt::retry_options{.observer = counters});
 //
 // To log errors as well, derive from it and add the hook `on_error`.
 

@@ -9,6 +9,7 @@
 #include <concepts>
 #include <cstdint>
 #include <limits>
+#include <optional>
 #include <type_traits>
 
 #include <coterie/core/clock.hpp>
@@ -23,48 +24,29 @@ inline constexpr std::uint32_t unlimited_attempts = std::numeric_limits<std::uin
 namespace detail {
 
 template <class Backoff>
-concept has_origin = std::same_as<decltype(Backoff::origin), backoff_origin>;
+inline constexpr bool is_library_backoff = std::same_as<Backoff, decorrelated_jitter>;
+template <class Jitter>
+inline constexpr bool is_library_backoff<constant_backoff<Jitter>> = true;
+template <class Jitter>
+inline constexpr bool is_library_backoff<linear_backoff<Jitter>> = true;
+template <class Jitter>
+inline constexpr bool is_library_backoff<exponential_backoff<Jitter>> = true;
 
+/// A backoff that may be empty. For those of the library that is `{}`, because a std::optional takes no `{.base = 5s}`.
+/// The default of a user's backoff may be a deliberate choice, and its `==` may miss a field.
 template <class Backoff>
-constexpr Backoff inherit(Backoff backoff) {
-    if constexpr (has_origin<Backoff>) backoff.origin.is_inherited = true;
-    return backoff;
+using optional_backoff = std::conditional_t<is_library_backoff<Backoff> && std::regular<Backoff>,
+                                            Backoff, std::optional<Backoff>>;
+
+/// Returns the backoff that applies after a `throttled` failure.
+template <class Backoff>
+constexpr const Backoff& throttled_or(const Backoff& throttled, const Backoff& backoff) {
+    return throttled == Backoff{} ? backoff : throttled;
 }
-
-/// The `==` of a container is declared even if it does not compile, so only plain values are compared.
 template <class Backoff>
-concept comparable_copy =
-    std::is_trivially_copy_constructible_v<Backoff> && std::equality_comparable<Backoff>;
-
-struct not_kept {
-    explicit constexpr not_kept(const auto&) noexcept {}
-};
-
-template <class Backoff>
-using kept_backoff = std::conditional_t<comparable_copy<Backoff>, Backoff, not_kept>;
-
-/// Returns whether `throttled` is empty, or is the untouched copy of a `backoff` that has changed since.
-///
-/// Programs read `throttled` and change single fields of it, so it has to start as a real copy of `backoff`.
-template <class Policy>
-constexpr bool follows_backoff(const Policy& policy) {
-    using backoff = decltype(policy.backoff);
-    // The default of a user's backoff may be a deliberate choice, so only a type with find_bad() can be empty.
-    if constexpr (requires {
-                      policy.throttled.find_bad();
-                      policy.throttled == backoff{};
-                  }) {
-        if (policy.throttled == backoff{}) return true;
-    }
-    if constexpr (has_origin<backoff>) {
-        if (!policy.throttled.origin.is_inherited) return false;
-    }
-    if constexpr (comparable_copy<backoff>) {
-        // A user's `==` may miss a field of `throttled`, so that stays in use until `backoff` has changed.
-        return policy.throttled == policy.initial_backoff &&
-               policy.backoff != policy.initial_backoff;
-    }
-    return false;
+constexpr const Backoff& throttled_or(const std::optional<Backoff>& throttled,
+                                      const Backoff& backoff) {
+    return throttled ? *throttled : backoff;
 }
 
 }  // namespace detail
@@ -77,11 +59,9 @@ struct retry_policy {
     /// The delays between attempts. The default backoff grows from 100 ms to 20 s, with full jitter.
     Backoff backoff{};
     /// The delays after a `throttled` failure: the server has too much to do. They go on where `backoff` is, with a
-    /// base and cap of their own. `backoff` applies until you set this, and while this is empty. For that, a
-    /// backoff or jitter of your own must be trivially copyable and have `==`.
-    /// With a backoff of your own, a value that equals the first `backoff` counts as not set. Assigning a field the
-    /// value that it has does not count either, so assign a whole backoff.
-    Backoff throttled = detail::inherit(backoff);
+    /// base and cap of their own. While this is empty, `backoff` applies. It is a `Backoff`, which is empty as `{}`. With a
+    /// backoff of your own, it is a std::optional of that.
+    detail::optional_backoff<Backoff> throttled{};
     /// The most attempts, the first one included, or `unlimited_attempts`.
     std::uint32_t max_attempts = 4;
     /// Whether the call may run twice. If not, an ambiguous failure ends the call.
@@ -96,7 +76,8 @@ struct retry_policy {
     /// A retry comes at a random time after a wait that the server asked for, later by up to this part of the wait.
     /// This jitter uses at most half of the time that is left before the deadline.
     double retry_after_spread = 0.2;
-    /// The time for all attempts and waits. If the call also has a deadline, the earlier end applies.
+    /// The time for all attempts and waits. If the call also has a deadline, the earlier end applies. With
+    /// `unlimited_attempts`, one wait is shortened so that an attempt starts a second and `min_attempt_time` before the end.
     std::chrono::nanoseconds total_time = no_limit;
     /// The most time that an attempt is given as its `remaining`, so that one which hangs leaves time for a retry.
     std::chrono::nanoseconds attempt_timeout = no_limit;
@@ -106,8 +87,6 @@ struct retry_policy {
     /// The backoff starts anew after an attempt that lasted so long, such as a connection that was in use. `automatic`
     /// is ten minutes with `unlimited_attempts`, and never otherwise.
     std::chrono::nanoseconds healthy_after = automatic;
-    /// Not an option: it shows whether a field of `throttled` was changed.
-    detail::kept_backoff<Backoff> initial_backoff = detail::kept_backoff<Backoff>(backoff);
 
     /// Returns a message that names an invalid option, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
@@ -120,8 +99,8 @@ struct retry_policy {
         // A single attempt never asks a backoff.
         if (max_attempts > 1) {
             if (const char* const bad = detail::find_bad_in(backoff)) return bad;
-            const char* const bad_throttled = detail::find_bad_in(throttled);
-            if (bad_throttled != nullptr && !detail::follows_backoff(*this)) {
+            if (const char* const bad_throttled =
+                    detail::find_bad_in(detail::throttled_or(throttled, backoff))) {
                 COTERIE_DETAIL_REFUSE_OVERFLOW_IN(throttled, bad_throttled);
                 return "throttled: expected a valid backoff, with times up to coterie::no_limit; "
                        "its find_bad() names the field";

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// Decides whether to try a call again, and when. It does not call, wait or read a clock. retry_call.hpp and
-// retry_async.hpp are loops around it. An event loop of your own needs no more than this.
+// Decides whether to try a call again, and when. It does not call, wait or read a clock. Each form of a retried
+// call is a loop around it. An event loop of your own needs no more than this.
 //
 //   constexpr retry::retry_policy policy{.backoff = retry::exponential_backoff{.base = 50ms, .cap = 5s}};
 //   retry::retry_state call(policy, now, retry::deadline::in(2s, now));
@@ -142,7 +142,7 @@ public:
     ///
     /// `retry_after` is the time that the server asked to wait; no retry comes earlier. A negative one means that the
     /// server forbids a retry. For a date that has passed give zero, as retry_after.hpp does. Draws at most one
-    /// delay and one spread. The spread never moves a retry beyond the deadline.
+    /// delay and one spread. The spread never moves a retry beyond the deadline. See also `retry_policy::total_time`.
     template <random_bit_generator G>
     [[nodiscard]] constexpr expected<steady_time, stop_reason> on_failure(
         steady_time now, error_class e, std::optional<std::chrono::nanoseconds> retry_after,
@@ -198,6 +198,9 @@ private:
     constexpr expected<std::chrono::nanoseconds, stop_reason> next_delay(
         steady_time now, error_class e, std::optional<std::chrono::nanoseconds> retry_after,
         G& random);
+    template <class G>
+    constexpr std::chrono::nanoseconds shortened(steady_time now, std::chrono::nanoseconds delay,
+                                                 G& random);
     constexpr unexpected<stop_reason> stop(error_class e, stop_reason reason);
     constexpr std::optional<error_class> cause() const noexcept {
         return attempts_ > 1 ? std::optional(cause_) : std::nullopt;
@@ -221,6 +224,7 @@ private:
     std::uint32_t attempts_ = 1;
     error_class cause_{};  // of the last retry, if there was one
     bool may_be_done_ = false;
+    bool has_shortened_ = false;
     bool has_ended_ = false;
 };
 
@@ -281,10 +285,13 @@ constexpr expected<std::chrono::nanoseconds, stop_reason>
 retry_state<Backoff, Budget, Observer>::next_delay(
     steady_time now, error_class e, std::optional<std::chrono::nanoseconds> retry_after,
     G& random) {
-    const bool has_own_backoff = e == error_class::throttled && !detail::follows_backoff(*policy_);
-    const Backoff& backoff = has_own_backoff ? policy_->throttled : policy_->backoff;
+    const bool is_throttled = e == error_class::throttled;
+    const Backoff& backoff = is_throttled
+                                 ? detail::throttled_or(policy_->throttled, policy_->backoff)
+                                 : policy_->backoff;
     const auto drawn = backoff.next(backoff_, random);
-    if (!retry_after) return drawn;
+    // A server that has asked for a pause gets all of it.
+    if (!retry_after) return is_throttled ? drawn : shortened(now, drawn, random);
     if (policy_->retry_after_resets) backoff_ = {};
     const auto limited = [&](std::chrono::nanoseconds wait) {
         if (wait <= drawn) return drawn;
@@ -302,6 +309,23 @@ retry_state<Backoff, Budget, Observer>::next_delay(
     if (is_too_long && deadline_.allows(saturating_add(now, earliest), policy_->min_attempt_time))
         return unexpected(stop_reason::pushback);
     return earliest + detail::draw_spread(latest - earliest, slack, random);
+}
+
+// With unlimited attempts, the caller has asked to try until the deadline. A long delay would give up with much of that
+// time left, or leave the attempt too little of it. Only one delay is shortened, or attempts would crowd at the end.
+template <backoff_policy Backoff, budget Budget, observer Observer>
+template <class G>
+constexpr std::chrono::nanoseconds retry_state<Backoff, Budget, Observer>::shortened(
+    steady_time now, std::chrono::nanoseconds delay, G& random) {
+    if (policy_->max_attempts != unlimited_attempts || !deadline_.exists() || has_shortened_)
+        return delay;
+    const auto spare = deadline_.remaining(now) - std::chrono::seconds(1);
+    const auto needed = std::max(policy_->min_attempt_time, std::chrono::nanoseconds::zero());
+    if (spare <= needed || delay <= spare - needed) return delay;
+    has_shortened_ = true;
+    // Clients that began together have one deadline, so they must not all wait as long as they can.
+    const auto longest = (spare - needed).count();
+    return std::chrono::nanoseconds(uniform_between(random, longest - longest / 10, longest));
 }
 
 template <backoff_policy Backoff, budget Budget, observer Observer>

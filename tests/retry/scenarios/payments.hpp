@@ -23,11 +23,9 @@
 #include <coterie/core/random.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/retry/backoff.hpp>
-#include <coterie/retry/deadline.hpp>
 #include <coterie/retry/error.hpp>
 #include <coterie/retry/idempotency_table.hpp>
 #include <coterie/retry/retry_async.hpp>
-#include <coterie/retry/retry_call.hpp>
 #include <coterie/retry/retry_state.hpp>
 #include <coterie/sim/disk.hpp>
 #include <coterie/sim/latency.hpp>
@@ -247,13 +245,13 @@ inline retry::failure classify_bank_error(bank_error e, payments::mistakes mista
 /// its last payment made or not, and goes on with the next.
 inline sim::task<> pay_all(sim::node& self, sim::network<bank_message>& net,
                            payments::mistakes mistake, payment_log& log, std::uint64_t count) {
-    const auto clock = self.steady_clock();
     const node_sleeper sleeper{self};
     const retry::retry_policy policy{
         .backoff = retry::exponential_backoff{.base = std::chrono::milliseconds(50),
                                               .cap = std::chrono::seconds(2)},
         .max_attempts = 100,
-        .is_idempotent = true};
+        .is_idempotent = true,
+        .total_time = std::chrono::seconds(30)};
     for (std::uint64_t i = 0; i < count; ++i) {
         const std::uint64_t payment = std::uint64_t{self.id()} << 40 | self.incarnation() << 20 | i;
         const std::uint64_t amount = uniform_between(self.random(), std::uint64_t{1}, 100);
@@ -263,20 +261,22 @@ inline sim::task<> pay_all(sim::node& self, sim::network<bank_message>& net,
             if (mistake == payments::mistakes::no_key) return payment << 8 | attempt;
             return (is_reused ? payment / 2 * 2 : payment) << 8;
         };
-        const retry::retry_environment here{clock, sleeper, self.random()};
-        const auto done = co_await retry::retry_async<sim::task, paid>(
-            policy, retry::deadline::in(std::chrono::seconds(30), self.now()), here,
+        retry::call_report report;
+        const auto call = retry::retry_async<sim::task, paid>(
+            retry::timer_environment{sleeper, self.environment()}, policy,
             [&](retry::attempt a) {
                 return ask_bank(self, net, {key_of(a.number), payment, amount, a.number});
             },
             [&](bank_error e) {
                 if (e == bank_error::forbidden) ++log.refused[payment];
                 return classify_bank_error(e, mistake);
-            });
+            },
+            {.report = &report});
+        const paid done = co_await call;
         if (done.has_value())
             log.confirmed[payment] = true;
         else if (amount % 10 != 0)
-            log.given_up[payment] = retry::describe(done.error().reason);
+            log.given_up[payment] = retry::describe(report.reason.value());
         co_await self.sleep(std::chrono::milliseconds(uniform_below(self.random(), 500)));
     }
 }

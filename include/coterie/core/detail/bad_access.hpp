@@ -20,7 +20,6 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
-// An error that holds one of a user has an overload of its own, which argument-dependent lookup finds.
 template <class E>
     requires std::is_enum_v<E> && requires(E e) { describe(e); }
 void append_error_text(std::string& out, const E& error) {

@@ -4,7 +4,9 @@
 // The options of the retry module as JSON objects. A key has the name of its field. Some defaults depend on earlier
 // fields, so they are computed again after those fields are read.
 
+#include <chrono>
 #include <concepts>
+#include <cstdint>
 
 #include <coterie/adapt/detail/json/json_input.hpp>
 #include <coterie/adapt/json_error.hpp>
@@ -24,6 +26,22 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
+/// A duration that may be retry::automatic.
+struct automatic_duration {
+    std::chrono::nanoseconds& value;
+};
+
+template <class Fields>
+void automatic_option(Fields& field, const char* key, std::chrono::nanoseconds& value) {
+    automatic_duration duration{value};
+    field(key, duration);
+}
+
+/// A number of attempts that may be retry::unlimited_attempts.
+struct attempt_count {
+    std::uint32_t& value;
+};
+
 /// The kind of jitter is a part of the backoff's type. Only proportional_jitter has a value to configure.
 template <class Fields, class Jitter>
 void jitter_option(Fields& field, Jitter& jitter) {
@@ -40,32 +58,34 @@ template <class Fields, class Jitter>
 void list_options(Fields& field, retry::linear_backoff<Jitter>& o) {
     field("base", o.base);
     field("step", o.step);
-    field("cap", o.cap);
+    automatic_option(field, "cap", o.cap);
     jitter_option(field, o.jitter);
 }
 
 template <class Fields, class Jitter>
 void list_options(Fields& field, retry::exponential_backoff<Jitter>& o) {
-    field("base", o.base);
-    field("cap", o.cap);
+    automatic_option(field, "base", o.base);
+    automatic_option(field, "cap", o.cap);
     field("multiplier", o.multiplier);
     jitter_option(field, o.jitter);
 }
 
 template <class Fields>
 void list_options(Fields& field, retry::decorrelated_jitter& o) {
-    field("base", o.base);
-    field("cap", o.cap);
+    automatic_option(field, "base", o.base);
+    automatic_option(field, "cap", o.cap);
     field("clamp", o.clamp);
 }
 
 template <class Fields, class Backoff>
 void list_options(Fields& field, retry::retry_policy<Backoff>& o) {
     field("backoff", o.backoff);
-    o.initial_backoff = decltype(o.initial_backoff)(o.backoff);
-    o.throttled = field.has("throttled") ? o.backoff : retry::detail::inherit(o.backoff);
-    field("throttled", o.throttled);
-    field("max_attempts", o.max_attempts);
+    // What `throttled` omits, it takes from `backoff`.
+    Backoff throttled = o.backoff;
+    field("throttled", throttled);
+    if (field.has("throttled")) o.throttled = throttled;
+    attempt_count attempts{o.max_attempts};
+    field("max_attempts", attempts);
     field("is_idempotent", o.is_idempotent);
     field("min_attempt_time", o.min_attempt_time);
     field("max_retry_after_excess", o.max_retry_after_excess);
@@ -74,7 +94,7 @@ void list_options(Fields& field, retry::retry_policy<Backoff>& o) {
     field("total_time", o.total_time);
     field("attempt_timeout", o.attempt_timeout);
     field("max_retry_after", o.max_retry_after);
-    field("healthy_after", o.healthy_after);
+    automatic_option(field, "healthy_after", o.healthy_after);
 }
 
 template <class Fields>
@@ -187,6 +207,26 @@ void list_options(Fields& field, retry::idempotency_options& o) {
 
 template <class T>
 concept json_options = requires(int& field, T& o) { detail::list_options(field, o); };
+
+template <class Json>
+void read_json(const json_input<Json>& in, automatic_duration& x) {
+    if (in.text() == "automatic") {
+        x.value = retry::automatic;
+    } else {
+        detail::read_json(in, x.value);
+    }
+}
+
+template <class Json>
+void read_json(const json_input<Json>& in, attempt_count& x) {
+    if (in.text() == "unlimited_attempts") {
+        x.value = retry::unlimited_attempts;
+    } else if (in.value.is_number()) {
+        detail::read_json(in, x.value);
+    } else {
+        in.expected(R"(an integer or "unlimited_attempts")");
+    }
+}
 
 template <class Json>
 void read_json(const json_input<Json>& in, retry::proportional_jitter& x) {

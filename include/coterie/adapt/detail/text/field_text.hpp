@@ -14,9 +14,9 @@
 
 #include <coterie/adapt/detail/text/duration_unit.hpp>
 #include <coterie/adapt/detail/text/enum_names.hpp>
+#include <coterie/adapt/detail/text/error_text.hpp>
 #include <coterie/adapt/detail/text/named_fields.hpp>
 #include <coterie/adapt/detail/text/own_text.hpp>
-#include <coterie/core/detail/error_text.hpp>
 #include <coterie/core/detail/printer.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/text.hpp>

@@ -16,10 +16,10 @@
 
 #include <coterie/adapt/detail/text/crdt_content.hpp>
 #include <coterie/adapt/detail/text/enum_names.hpp>
+#include <coterie/adapt/detail/text/error_text.hpp>  // IWYU pragma: export
 #include <coterie/adapt/detail/text/field_text.hpp>  // IWYU pragma: export
 #include <coterie/adapt/detail/text/named_fields.hpp>
 #include <coterie/adapt/detail/text/text_writer.hpp>  // IWYU pragma: export
-#include <coterie/core/detail/error_text.hpp>         // IWYU pragma: export
 #include <coterie/core/detail/printer.hpp>
 #include <coterie/core/text.hpp>
 

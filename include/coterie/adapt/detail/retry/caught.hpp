@@ -1,16 +1,18 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// What retry_on.hpp and asio_retry.hpp share: exceptions as error values.
+// Turns the exceptions of retry_on() and async_retry_on() into error values, which the forms for values then retry.
 
 #include <exception>
 #include <optional>
+#include <system_error>  // IWYU pragma: keep
 #include <type_traits>
 #include <utility>
 
-#include <coterie/adapt/detail/retry/call_parts.hpp>
 #include <coterie/retry/attempt.hpp>
 #include <coterie/retry/call_state.hpp>
+#include <coterie/retry/detail/call_arguments.hpp>
+#include <coterie/retry/detail/classification.hpp>
 #include <coterie/retry/error.hpp>
 #include <coterie/retry/result_traits.hpp>
 
@@ -78,24 +80,68 @@ struct caught {
     std::exception_ptr thrown;
 };
 
-template <class Classify, class... Exceptions>
-retry::detail::attempt_failure failure_of(Classify& classify, const caught<Exceptions...>& error) {
-    retry::detail::attempt_failure f;
-    visit_exception<Exceptions...>(error.thrown, [&]<class Entry>(Entry, const auto& e) {
-        if constexpr (Entry::is_permanent) {
-            f.what = retry::error_class::permanent;
-        } else {
-            f = detail::failure_of(classify, e);
-        }
-    });
-    return f;
+/// Returns the value of a call, or throws its exception.
+template <class Result>
+Result::value_type value_or_throw(Result result) {
+    if (!result.has_value()) std::rethrow_exception(result.error().thrown);
+    return *std::move(result);
+}
+
+template <class E>
+concept has_classified_code =
+    retry::detail::classified<std::remove_cvref_t<decltype(std::declval<const E&>().code())>>;
+
+/// Returns the failure of an error by its traits, or that of an exception by its code. It is empty if there is neither.
+template <class E>
+std::optional<retry::failure> failure_by_code([[maybe_unused]] const E& error) {
+    if constexpr (retry::detail::classified<E>) {
+        return retry::failure(retry::result_traits<E>::classify(error));
+    } else if constexpr (has_classified_code<E>) {
+        return detail::failure_by_code(error.code());
+#ifdef __cpp_rtti
+    } else if constexpr (std::is_polymorphic_v<E>) {
+        // The program may have listed a base class, such as std::exception.
+        const auto* const thrown = dynamic_cast<const std::system_error*>(&error);
+        if (thrown != nullptr) return detail::failure_by_code(thrown->code());
+#endif
+    }
+    return std::nullopt;
 }
 
 struct code_classifier {
-    retry::error_class operator()(const auto& error) const {
-        return detail::class_by_code(error).value_or(retry::error_class::ambiguous);
+    retry::failure operator()(const auto& error) const {
+        return detail::failure_by_code(error).value_or(retry::error_class::ambiguous);
     }
 };
+
+/// Whether each exception that an entry catches has a class without a `classify`.
+template <class Entry>
+concept has_own_class = Entry::is_permanent || retry::detail::classified<typename Entry::type> ||
+                        has_classified_code<typename Entry::type>;
+
+/// Returns the `classify` of a call that has none.
+template <class... Exceptions>
+code_classifier by_own_codes() {
+    // Either default would be wrong: `transient` repeats a write, and `ambiguous` silently ends the retries.
+    static_assert((has_own_class<listed<Exceptions>> && ...),
+                  "This exception has no error code, so pass its class after the operation: "
+                  "retry::error_class::ambiguous if the request may have run, or transient if the "
+                  "exception shows that nothing was done");
+    return {};
+}
+
+/// Returns the `classify` for caught exceptions, which refers to the caller's.
+template <class... Exceptions, class Classify>
+auto classify_caught(Classify& classify) {
+    return [&classify](const caught<Exceptions...>& error) {
+        retry::detail::classified_error result{retry::error_class::permanent};
+        visit_exception<Exceptions...>(error.thrown, [&]<class Entry>(Entry, const auto& e) {
+            if constexpr (!Entry::is_permanent)
+                result = retry::detail::classify_with(classify, e, detail::failure_by_code(e));
+        });
+        return result;
+    };
+}
 
 template <class T>
 concept awaitable = requires(T value) { value.await_resume(); } ||
@@ -105,7 +151,8 @@ concept awaitable = requires(T value) { value.await_resume(); } ||
 
 /// A coroutine throws when it is awaited, which is after retry_on() has returned. The compiler prints this name.
 template <class Operation>
-concept is_no_coroutine_or_else_call_async_retry_on = !awaitable<attempt_result<Operation>>;
+concept is_no_coroutine_or_else_call_async_retry_on =
+    !awaitable<retry::detail::attempt_result<Operation>>;
 
 template <class Result>
 concept optional_result = std::is_same_v<Result, std::optional<typename Result::value_type>>;
