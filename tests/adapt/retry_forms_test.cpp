@@ -17,6 +17,7 @@
 #include <coterie/retry/retry_counters.hpp>
 
 #include "retry/call_scenarios.hpp"
+#include "retry/options_with.hpp"
 #include "retry/tasks.hpp"
 #include "support/assembled_environment.hpp"
 #include "support/catch.hpp"
@@ -47,11 +48,7 @@ struct stage {
 
     [[nodiscard]] auto environment() { return test::sleeper_environment(clock, *this, random); }
     [[nodiscard]] auto options(const auto& gates, auto& budget) {
-        return adapt::retry_options{.until = until(),
-                                    .gates = gates,
-                                    .budget = budget,
-                                    .observer = seen,
-                                    .report = &report};
+        return test::options_with(until(), gates, budget, seen, report);
     }
     void check(const response& result) const {
         CHECK(result.has_value() == (seen.end == "success"));
@@ -168,7 +165,7 @@ TEST_CASE("callbacks that come after the end of a call, or twice, change nothing
     const policy_type policy;
     const auto transient = retry::error_class::transient;
     auto call = retry::pipeline{retry::concurrency_gate{limit}}.start(
-        here.environment(), policy, retry::retry_options{.budget = budget, .observer = counters});
+        here.environment(), policy, test::options_with(budget, counters));
     REQUIRE(call.begin_attempt());
     CHECK(!call.begin_attempt());
     CHECK(!call.has_ended());
@@ -205,8 +202,7 @@ TEST_CASE("a call that is destroyed in flight counts as a cancelled one") {
     retry::retry_counters counters;
     const auto destroy_after = [&](std::chrono::nanoseconds wait) {
         auto call = retry::pipeline{retry::breaker_gate{breaker}}.start(
-            here.environment(), policy,
-            retry::retry_options{.until = here.until(), .observer = counters});
+            here.environment(), policy, test::options_with(here.until(), counters));
         REQUIRE(call.begin_attempt());
         here.clock.advance(wait);
     };

@@ -19,6 +19,7 @@
 #include <coterie/retry/circuit_breaker.hpp>
 #include <coterie/retry/retry_budget.hpp>
 
+#include "retry/options_with.hpp"
 #include "support/catch.hpp"
 
 using namespace coterie;
@@ -220,7 +221,7 @@ TEST_CASE("the classifier and the observer of retry_on see the exception itself"
     };
     CHECK(status_of([&] {
               adapt::retry_on<http_error>(env, policy, always_fails, classify,
-                                          adapt::retry_options{.observer = log});
+                                          test::options_with(log));
           }) == 503);
     CHECK(log.statuses == std::vector{501, 502, 503});
     CHECK(log.attempts ==

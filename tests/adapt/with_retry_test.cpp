@@ -21,6 +21,7 @@
 
 #include "adapt/queue_status.hpp"
 #include "adapt/upload_code.hpp"
+#include "retry/options_with.hpp"
 #include "retry/scripted.hpp"
 #include "support/catch.hpp"
 #include "support/first_policy.hpp"
@@ -218,7 +219,7 @@ TEST_CASE("a gate that refuses a retry leaves the last result, and adds no attem
 TEST_CASE("a gate that refuses a retry does not hide an unknown outcome") {
     const test_environment env(1);
     retry::token_bucket bucket({.per_second = 0.001, .burst = 2}, env.now());
-    const adapt::retry_options options{.gates = retry::pipeline{retry::rate_gate{bucket}}};
+    const auto options = test::options_with(retry::pipeline{retry::rate_gate{bucket}});
     const auto pay = [](retry::attempt a) {
         return a.number == 1 ? std::errc::connection_reset : std::errc::connection_refused;
     };

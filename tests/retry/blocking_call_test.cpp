@@ -21,6 +21,7 @@
 #include <coterie/retry/backoff.hpp>
 #include <coterie/retry/retry_budget.hpp>
 
+#include "retry/options_with.hpp"
 #include "retry/scripted.hpp"
 #include "support/assembled_environment.hpp"
 #include "support/catch.hpp"
@@ -164,8 +165,7 @@ TEST_CASE("the first attempt needs time before the deadline too") {
         const auto result = adapt::with_retry(
             b.env, {.min_attempt_time = min_attempt_time},
             [&]() -> expected<bool, error_class> { return has_run = true; },
-            adapt::retry_options{
-                .until = until, .budget = budget, .observer = seen, .report = &b.report});
+            test::options_with(until, budget, seen, b.report));
         CHECK((budget.calls() == 0 && budget.retries() == 0));
         if (has_run) return true;
         CHECK(result.error() == error_class::refused);
@@ -195,8 +195,7 @@ TEST_CASE("a sleep that lasts beyond the deadline is the last") {
     retry::concurrency_budget budget;
     test::decisions seen;
     retry::call_report report;
-    const adapt::retry_options options{
-        .until = deadline(start + 10s), .budget = budget, .observer = seen, .report = &report};
+    const auto options = test::options_with(deadline(start + 10s), budget, seen, report);
     const auto result = adapt::with_retry(test::sleeper_environment(clock, sleeper, random), policy,
                                           unavailable, options);
     CHECK(result.error().what == error_class::transient);
@@ -219,8 +218,8 @@ TEST_CASE("a budget that is spent ends calls at once") {
     retry::token_budget budget;
     std::uint32_t attempts = 0;
     for (int i = 0; i < 20; ++i) {
-        CHECK_FALSE(adapt::with_retry(b.env, policy, unavailable,
-                                      adapt::retry_options{.budget = budget, .report = &b.report}));
+        CHECK_FALSE(
+            adapt::with_retry(b.env, policy, unavailable, test::options_with(budget, b.report)));
         attempts += b.report.attempts;
         CHECK(b.report.reason == (i == 0 ? stop_reason::attempts_exhausted : stop_reason::budget));
     }

@@ -12,6 +12,7 @@
 #include <coterie/retry/pipeline.hpp>
 #include <coterie/retry/retry_state.hpp>
 
+#include "retry/options_with.hpp"
 #include "support/catch.hpp"
 
 using namespace coterie;
@@ -51,7 +52,7 @@ TEST_CASE("the hook on_error sees each error of the operation, and the delay aft
     };
 
     SECTION("without gates") {
-        CHECK(!adapt::with_retry(env, policy, operation, adapt::retry_options{.observer = log}));
+        CHECK(!adapt::with_retry(env, policy, operation, test::options_with(log)));
         CHECK(log.statuses == std::vector{501, 502, 503});
         CHECK(log.attempts ==
               std::vector<retry::failed_attempt>{{1, error_class::transient, milliseconds(10)},
@@ -61,7 +62,7 @@ TEST_CASE("the hook on_error sees each error of the operation, and the delay aft
     SECTION("in a pipeline, where a refusal is no error of the operation") {
         retry::circuit_breaker<> breaker({.minimum_calls = 2});
         const retry::pipeline guards{retry::breaker_gate{breaker}};
-        const adapt::retry_options options{.gates = guards, .observer = log};
+        const auto options = test::options_with(guards, log);
         CHECK(adapt::with_retry(env, policy, operation, options).error().code == 502);
         CHECK(log.statuses == std::vector{501, 502});
     }

@@ -27,6 +27,7 @@
 #include <coterie/retry/retry_async.hpp>
 #include <coterie/retry/token_bucket.hpp>
 
+#include "retry/options_with.hpp"
 #include "retry/scripted.hpp"
 #include "retry/tasks.hpp"
 #include "support/assembled_environment.hpp"
@@ -173,7 +174,7 @@ TEST_CASE("gates say what the attempts that reached the server say, and nothing 
         const auto begin = [&](retry::call_report& report) {
             return retry::retry_async<test::task, test::scripted_result>(
                 retry::timer_environment{sleeper, test::clock_environment(clock, draws)}, policy,
-                operation, retry::retry_options{.gates = guards, .report = &report});
+                operation, test::options_with(guards, report));
         };
         std::list<running_call> calls;
         const auto settle = [&] {  // what is over makes room
@@ -248,8 +249,7 @@ TEST_CASE("a local storm does not close the way to a server that took all that r
             for (int i = 0; i < count; ++i) {
                 const auto result = adapt::with_retry(
                     test::sleeper_environment(clock, sleeper, random), {},
-                    []() -> test::scripted_result { return 1; },
-                    adapt::retry_options{.gates = guards});
+                    []() -> test::scripted_result { return 1; }, test::options_with(guards));
                 if (result.has_value()) ++passed;
             }
             return passed;

@@ -23,6 +23,7 @@
 #include <coterie/retry/retry_budget.hpp>
 #include <coterie/retry/token_bucket.hpp>
 
+#include "retry/options_with.hpp"
 #include "retry/scripted.hpp"
 #include "retry/tasks.hpp"
 #include "support/assembled_environment.hpp"
@@ -77,8 +78,7 @@ struct workbench {
                         retry::rate_gate{bucket}, retry::concurrency_gate{limit}};
     }
     auto call(const auto& guards, auto operation) {
-        return adapt::with_retry(env, policy, operation,
-                                 adapt::retry_options{.gates = guards, .report = &report});
+        return adapt::with_retry(env, policy, operation, test::options_with(guards, report));
     }
 };
 
@@ -174,8 +174,8 @@ TEST_CASE("what each class of error tells each gate") {
         workbench b;
         b.breaker.on_success(b.breaker.try_acquire(start).value(), start);
         const auto fail = [&]() -> answer { return coterie::unexpected(r.e); };
-        CHECK_FALSE(adapt::with_retry(b.env, {.max_attempts = 1}, fail,
-                                      adapt::retry_options{.gates = b.all()}));
+        CHECK_FALSE(
+            adapt::with_retry(b.env, {.max_attempts = 1}, fail, test::options_with(b.all())));
         CHECK(b.breaker.tally(start) ==
               retry::call_tally{1 + r.breaker_calls, r.breaker_failures, 0});
         CHECK((b.throttle.reject_probability(start) > 0) == r.counts_against);
@@ -202,9 +202,7 @@ struct guarded_services {
         return pipeline{retry::breaker_gate{breaker}, retry::throttle_gate{throttle},
                         retry::rate_gate{bucket}, retry::concurrency_gate{limit}};
     }
-    auto options() {
-        return retry::retry_options{.gates = guards(), .observer = seen, .report = &report};
-    }
+    auto options() { return test::options_with(guards(), seen, report); }
     std::string state(steady_time now) {
         return std::string(describe(breaker.state(now))) + " " +
                std::to_string(throttle.reject_probability(now)) + " " +
@@ -328,7 +326,7 @@ TEST_CASE("a coroutine that throws has failed, before its first wait or after it
                 if (!waits) throw std::runtime_error("down");
                 return throwing_attempt{{&loop, start}};
             },
-            retry::retry_options{.gates = s.guards(), .budget = budget});
+            test::options_with(s.guards(), budget));
         CHECK(loop.run_one() == waits);
         REQUIRE(t.is_done());
         CHECK_THROWS_AS(t.result(), std::runtime_error);
@@ -352,8 +350,7 @@ TEST_CASE("a gate that throws says nothing about the service, and no permit is l
 TEST_CASE("without time for the first attempt no gate is asked") {
     workbench b;
     test::event_loop loop;
-    const retry::retry_options late{
-        .until = retry::deadline(start), .gates = b.all(), .report = &b.report};
+    const auto late = test::options_with(retry::deadline(start), b.all(), b.report);
     int attempts = 0;
     const auto check = [&](const answer& result) {
         CHECK(result == coterie::unexpected(error_class::refused));
@@ -406,7 +403,7 @@ struct quota_gate {
 
 TEST_CASE("a gate that holds its own state keeps it from one blocking call to the next") {
     workbench b;
-    const adapt::retry_options options{.gates = pipeline{quota_gate{}}};
+    const auto options = test::options_with(pipeline{quota_gate{}});
     const auto succeed = []() -> answer { return 1; };
     for (const bool passes : {true, true, false})
         CHECK(adapt::with_retry(b.env, policy, succeed, options).has_value() == passes);

@@ -22,6 +22,7 @@
 #include <coterie/retry/retry_state.hpp>
 #include <coterie/retry/token_bucket.hpp>
 
+#include "retry/options_with.hpp"
 #include "retry/tasks.hpp"
 #include "support/assembled_environment.hpp"
 #include "support/catch.hpp"
@@ -59,8 +60,7 @@ std::chrono::nanoseconds recovery_time(const auto& gates, retry::error_class out
     };
     const auto begin = [&] {
         return retry::retry_async<test::task, response>(test::environment_of(loop, random), policy,
-                                                        operation,
-                                                        retry::retry_options{.gates = gates});
+                                                        operation, test::options_with(gates));
     };
     std::list<decltype(begin())> in_flight;
     steady_time last_refusal = steady_time::min();

@@ -17,6 +17,7 @@
 #include <coterie/retry/backoff.hpp>
 #include <coterie/retry/retry_budget.hpp>
 
+#include "retry/options_with.hpp"
 #include "retry/scripted.hpp"
 #include "retry/tasks.hpp"
 #include "support/assembled_environment.hpp"
@@ -80,15 +81,11 @@ void compare_drivers(const Backoff& backoff, const char* name) {
         retry::call_report report, async_report;
 
         manual_steady_clock clock(start);
-        const auto expected = run_blocking(
-            clock, policy, s, draws,
-            retry::retry_options{
-                .until = until, .budget = budgets[0], .observer = blocking, .report = &report});
+        const auto expected = run_blocking(clock, policy, s, draws,
+                                           test::options_with(until, budgets[0], blocking, report));
         event_loop loop;
-        const auto t = run_async(
-            loop, policy, s, same_draws,
-            retry::retry_options{
-                .until = until, .budget = budgets[1], .observer = async, .report = &async_report});
+        const auto t = run_async(loop, policy, s, same_draws,
+                                 test::options_with(until, budgets[1], async, async_report));
         while (loop.run_one()) {
         }
         REQUIRE(t.is_done());
@@ -127,8 +124,7 @@ TEST_CASE("a cancelled timer ends the call, and its places in the budget") {
     rng random(1);
     retry::concurrency_budget budget;
     retry::call_report report;
-    const auto t = run_async(loop, plain, fails_once, random,
-                             retry::retry_options{.budget = budget, .report = &report});
+    const auto t = run_async(loop, plain, fails_once, random, test::options_with(budget, report));
     CHECK(loop.run_one());
     CHECK((!t.is_done() && loop.timers() == 1 && budget.retries() == 1));
     loop.cancel_all();
@@ -143,8 +139,7 @@ TEST_CASE("a coroutine that is destroyed while it waits gives its places back") 
     event_loop loop;
     rng random(1);
     {
-        const auto t =
-            run_async(loop, plain, fails_once, random, retry::retry_options{.budget = budget});
+        const auto t = run_async(loop, plain, fails_once, random, test::options_with(budget));
         CHECK(loop.run_one());
         CHECK((budget.calls() == 1 && budget.retries() == 1));
     }

@@ -13,6 +13,7 @@
 #include <coterie/retry/error.hpp>
 #include <coterie/retry/retry_state.hpp>
 
+#include "retry/options_with.hpp"
 #include "retry/scripted.hpp"  // IWYU pragma: keep
 #include "support/catch.hpp"
 
@@ -44,8 +45,7 @@ TEST_CASE("counters follow the calls of with_retry") {
             if (a.number <= failures) return coterie::unexpected(e);
             return 0;
         };
-        return adapt::with_retry(env, counted_policy, operation,
-                                 adapt::retry_options{.observer = counters});
+        return adapt::with_retry(env, counted_policy, operation, test::options_with(counters));
     };
     CHECK(call(0, error_class::transient).has_value());
     CHECK(call(1, error_class::throttled).has_value());

@@ -94,8 +94,8 @@ public:
                                    last_shown_ == error_class::throttled ||
                                    last_shown_ == error_class::refused;
         if (first_unknown_ && says_not_done) return std::move(*first_unknown_);
-        return std::move(
-            *last_);  // NOLINT(bugprone-unchecked-optional-access): an attempt was made
+        // NOLINTNEXTLINE(bugprone-unchecked-optional-access): an attempt was made
+        return std::move(*last_);
     }
 
 private:
