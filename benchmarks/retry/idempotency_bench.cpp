@@ -52,7 +52,9 @@ void ask_all(benchmark::State& state, Ask ask) {
     bench::measure("idempotency_replay_1M", bench::at_most("unordered_map_find_1M", 3),
                    [](benchmark::State& state) {
                        static retry::idempotency_table<std::uint64_t, std::uint64_t> table(
-                           {.capacity = 2 * keys});
+                           {.lease = std::chrono::seconds(30),
+                            .capacity = 2 * keys,
+                            .when_full = retry::when_full::refuse});
                        ask_all(state, [](std::uint64_t key, bool is_first) {
                            const auto claim = table.begin(key, 1, steady_time{});
                            if (is_first) {

@@ -40,3 +40,4 @@
 #include <coterie/retry/token_bucket.hpp>
 #include <coterie/retry/token_budget.hpp>
 #include <coterie/retry/watched_breaker.hpp>
+#include <coterie/retry/when_full.hpp>

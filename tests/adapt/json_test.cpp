@@ -5,8 +5,11 @@
 #include <coterie/retry/error.hpp>
 
 #include <chrono>
+#include <map>
+#include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include <nlohmann/json_fwd.hpp>
 
@@ -18,6 +21,7 @@
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/causality/vector_clock.hpp>
 #include <coterie/causality/version_vector.hpp>
+#include <coterie/core/fields.hpp>
 #include <coterie/crdt/flag.hpp>
 #include <coterie/crdt/g_set.hpp>
 #include <coterie/crdt/lww_map.hpp>
@@ -55,6 +59,14 @@ struct switchboard {
     crdt::pn_counter<> calls;
     crdt::dw_flag<> is_open;
     COTERIE_CRDT_FIELDS(calls, is_open)
+};
+
+struct window_config {
+    retry::dedup_options all{.when_full = retry::when_full::refuse};
+    std::optional<retry::dedup_options> spare;
+    std::vector<retry::dedup_options> listed;
+    std::map<std::string, retry::dedup_options> by_topic;
+    COTERIE_FIELDS(all, spare, listed, by_topic)
 };
 
 using nlohmann::json;
@@ -261,8 +273,38 @@ TEST_CASE("the options of breakers, budgets and limits are read from JSON") {
     CHECK(keyed.rate.burst == 8);
     CHECK(keyed.capacity == 7);
     CHECK(keyed.protect_for == minutes(1));
-    CHECK(parsed<retry::dedup_options>(R"({"capacity":7})").capacity == 7);
-    CHECK(parsed<retry::idempotency_options>(R"({"lease":"1min"})").lease == minutes(1));
+}
+
+TEST_CASE("the options of a table or a window must say what has no default") {
+    const auto window = parsed<retry::dedup_options>(R"({"capacity":7,"when_full":"evict"})");
+    CHECK(window.capacity == 7);
+    CHECK(window.when_full == retry::when_full::evict);
+    auto table = parsed<retry::idempotency_options>(R"({"lease":"1min","when_full":"refuse"})");
+    CHECK(table.remember_for == hours(24));
+    CHECK(table.lease == minutes(1));
+    CHECK(table.when_full == retry::when_full::refuse);
+    json::parse(R"({"lease":"no_limit","when_full":"evict"})").get_to(table);
+    CHECK(table.lease == nanoseconds::max());
+    CHECK(table.when_full == retry::when_full::evict);
+
+    const std::string no_choice = R"(when_full: missing key; expected "refuse" or "evict")";
+    CHECK(error_of<retry::dedup_options>(R"({"capacity":7})") == no_choice);
+    CHECK(error_of<retry::idempotency_options>(R"({"lease":"1min"})") == no_choice);
+    CHECK(error_of<retry::idempotency_options>(R"({"when_full":"evict"})") ==
+          R"(lease: missing key; expected a duration such as "30s", or "no_limit")");
+    CHECK(error_of<retry::dedup_options>(R"({"when_full":true})") ==
+          R"(when_full: expected "refuse" or "evict", got true)");
+    CHECK_THROWS_AS(json::object().get_to(table), adapt::json_error);
+}
+
+TEST_CASE("the options of a window are read as a part of a struct") {
+    const auto read = parsed<window_config>(R"({"all":{"when_full":"evict"},
+        "spare":{"when_full":"evict"},"listed":[{"when_full":"evict"}],
+        "by_topic":{"a":{"when_full":"evict"}}})");
+    for (const auto& o : {read.all, read.spare.value(), read.listed.at(0), read.by_topic.at("a")})
+        CHECK(o.when_full == retry::when_full::evict);
+    CHECK_THAT(error_of<window_config>(R"({"spare":{}})"),
+               Catch::Matchers::ContainsSubstring("when_full: missing key"));
 }
 
 TEST_CASE("a wrong option is an error that names the key") {

@@ -103,10 +103,12 @@ TEST_CASE("each duration option takes no_limit and refuses an overflowed maximum
     CHECK_NO_LIMIT(slow_after, retry::breaker_options<>{});
     CHECK_NO_LIMIT(open_for, retry::breaker_options<>{});
     CHECK_NO_LIMIT(probe_lease, retry::breaker_options<>{});
-    CHECK_NO_LIMIT(remember_for, retry::dedup_options{});
+    CHECK_NO_LIMIT(remember_for, retry::dedup_options{.when_full = retry::when_full::refuse});
     CHECK_NO_LIMIT(delay, retry::hedging_policy{});
-    CHECK_NO_LIMIT(remember_for, retry::idempotency_options{});
-    CHECK_NO_LIMIT(lease, retry::idempotency_options{});
+    CHECK_NO_LIMIT(remember_for, retry::idempotency_options{.lease = no_limit,
+                                                            .when_full = retry::when_full::refuse});
+    CHECK_NO_LIMIT(lease, retry::idempotency_options{.lease = no_limit,
+                                                     .when_full = retry::when_full::refuse});
     CHECK_NO_LIMIT(protect_for, retry::keyed_rate_options{});
     CHECK_NO_LIMIT(ttl, retry::ratio_budget::options{.min_per_second = 0});
     CHECK_NO_LIMIT(min_attempt_time, retry::retry_policy<>{});

@@ -161,10 +161,11 @@ TEST_CASE("metrics have the counters of retries, also of a derived observer") {
 }
 
 TEST_CASE("metrics count early evictions and reruns") {
-    retry::dedup_window<int> window({.capacity = 2});
-    retry::idempotency_table<int, int> table({.capacity = 3});
+    retry::dedup_window<int> window({.capacity = 2, .when_full = retry::when_full::evict});
+    retry::idempotency_table<int, int> table(
+        {.lease = minutes(1), .capacity = 3, .when_full = retry::when_full::evict});
     for (int key = 0; key < 7; ++key) {
-        REQUIRE(window.insert(key, scraped_at));
+        REQUIRE(window.insert(key, scraped_at) == retry::dedup_verdict::accepted);
         REQUIRE(table.complete(key, table.begin(key, 0, scraped_at).token, 0, scraped_at));
     }
     REQUIRE(!table.begin(7, 0, scraped_at).is_rerun);
@@ -176,6 +177,20 @@ TEST_CASE("metrics count early evictions and reruns") {
     CHECK(has_sample(text, R"(idempotency_early_evictions_total{name="pay"} 5)"));
     CHECK(has_sample(text, R"(idempotency_reruns_total{name="pay"} 1)"));
     CHECK(text.contains("# TYPE coterie_dedup_early_evictions_total counter\n"));
+}
+
+TEST_CASE("metrics count refusals") {
+    retry::dedup_window<int> window({.capacity = 2, .when_full = retry::when_full::refuse});
+    retry::idempotency_table<int, int> table(
+        {.lease = no_limit, .capacity = 3, .when_full = retry::when_full::refuse});
+    for (int key = 0; key < 7; ++key) {
+        REQUIRE((window.insert(key, scraped_at) == retry::dedup_verdict::full) == (key >= 2));
+        REQUIRE((table.begin(key, 0, scraped_at).verdict == retry::claim_verdict::full) ==
+                (key >= 3));
+    }
+    const std::string text = adapt::prometheus_text(named("events", window), named("pay", table));
+    CHECK(has_sample(text, R"(dedup_refusals_total{name="events"} 5)"));
+    CHECK(has_sample(text, R"(idempotency_refusals_total{name="pay"} 4)"));
 }
 
 TEST_CASE("a name stays text, and sources with the same name all appear") {
@@ -242,8 +257,9 @@ TEST_CASE("promtool accepts the metrics of breakers, budgets and retries", "[ext
     lone_host run;
     scrape.add(run.node(), run.node());
     s.add_to(scrape, "007");
-    const retry::dedup_window<int> window;
-    const retry::idempotency_table<int, int> table;
+    const retry::dedup_window<int> window({.when_full = retry::when_full::refuse});
+    const retry::idempotency_table<int, int> table(
+        {.lease = no_limit, .when_full = retry::when_full::refuse});
     scrape.add(named("007", window), named("007", table));
     CHECK(test::promtool_check(scrape.text()) == "ok\n");
 }

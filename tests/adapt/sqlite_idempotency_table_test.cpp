@@ -244,7 +244,8 @@ TEST_CASE("work that throws or returns an error runs again, and is told so") {
 TEST_CASE("the table in a file gives the verdicts of the table in memory") {
     rng random(test::seed(), "sqlite calls");
     service s;
-    retry::idempotency_table<std::string, std::string> model({.remember_for = seconds(100)});
+    retry::idempotency_table<std::string, std::string> model(
+        {.remember_for = seconds(100), .lease = no_limit, .when_full = retry::when_full::refuse});
     std::map<retry::claim_verdict, int> seen;
     for (int i = 0; i < 1500; ++i) {
         s.clock.advance(seconds(uniform_between(random, 0, 4)));

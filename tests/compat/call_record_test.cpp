@@ -32,6 +32,9 @@ using record = retry::call_record<status_and_body>;
 using store = retry::memory_call_store<int, status_and_body>;
 using table = retry::idempotency_table<int, status_and_body>;
 
+constexpr std::chrono::seconds lease(30);
+constexpr retry::idempotency_options options{.lease = lease, .when_full = retry::when_full::refuse};
+
 constexpr steady_time at_hour(int hour) { return steady_time(std::chrono::hours(hour)); }
 
 /// A record of version 0 with the fingerprint 9, the token 5, and 24 hours as its first time. `rest` follows.
@@ -131,7 +134,7 @@ TEST_CASE("a finished call of each release is replayed, and one in flight is wai
             const record x = decode<record>(row.bytes).value();
             store s;
             s.put(1, x);
-            table calls({}, std::move(s));
+            table calls(options, std::move(s));
             const auto claim = calls.begin(1, x.fingerprint, x.until - std::chrono::seconds(1));
             if (x.result) {
                 REQUIRE(claim.verdict == claim_verdict::replay);
@@ -154,26 +157,30 @@ TEST_CASE("a finished call of each release is replayed, and one in flight is wai
 TEST_CASE("a table over a store without a ledger gives tokens above all that were given") {
     store s = store_of_6e15778();
     s.put(2, record{9, 1'000'000'000, steady_time::min(), at_hour(25), status_and_body()});
-    table calls({}, std::move(s));
+    table calls(options, std::move(s));
     CHECK(calls.begin(3, 9, at_hour(2)).token == 5 + (std::uint64_t{1} << 48) + 1);
-    CHECK(table({}, store_of_6e15778(), 70).begin(3, 9, at_hour(2)).token == 71);
-    CHECK(table({}, store()).begin(3, 9, at_hour(2)).token == 1);
+    CHECK(table(options, store_of_6e15778(), 70).begin(3, 9, at_hour(2)).token == 71);
+    CHECK(table(options, store()).begin(3, 9, at_hour(2)).token == 1);
 }
 
 TEST_CASE("a call of 6e15778 that is forgotten is expired, and later calls run") {
     SECTION("at its end, although the table now remembers for longer") {
-        table calls({.remember_for = std::chrono::hours(48)}, store_of_6e15778());
+        table calls({.remember_for = std::chrono::hours(48),
+                     .lease = lease,
+                     .when_full = retry::when_full::refuse},
+                    store_of_6e15778());
         CHECK(calls.begin(1, 9, at_hour(1), at_hour(0)).verdict == claim_verdict::replay);
         CHECK(calls.begin(1, 9, at_hour(24), at_hour(0)).verdict == claim_verdict::expired);
         CHECK(calls.begin(2, 9, at_hour(24), at_hour(2)).verdict == claim_verdict::run);
     }
     SECTION("before the table is first used") {
-        table calls({}, store_of_6e15778());
+        table calls(options, store_of_6e15778());
         CHECK(calls.begin(1, 9, at_hour(30), at_hour(0)).verdict == claim_verdict::expired);
         CHECK(calls.horizon() == at_hour(24));
     }
     SECTION("early, for lack of room") {
-        table calls({.capacity = 1}, store_of_6e15778());
+        table calls({.lease = lease, .capacity = 1, .when_full = retry::when_full::evict},
+                    store_of_6e15778());
         CHECK(calls.begin(1, 9, at_hour(1), at_hour(0)).verdict == claim_verdict::replay);
         CHECK(calls.begin(2, 9, at_hour(2), at_hour(2)).verdict == claim_verdict::run);
         CHECK(calls.begin(1, 9, at_hour(2), at_hour(0)).verdict == claim_verdict::expired);

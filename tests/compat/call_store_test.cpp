@@ -35,7 +35,10 @@ struct store_without_ledger {
 
 TEST_CASE("a store without a ledger does not run an evicted call again that had no time limit") {
     retry::idempotency_table<int, int, store_without_ledger> calls(
-        {.remember_for = no_limit, .capacity = 1});
+        {.remember_for = no_limit,
+         .lease = seconds(30),
+         .capacity = 1,
+         .when_full = retry::when_full::evict});
     const steady_time issued(seconds(100));
     for (const int key : {1, 2})
         REQUIRE(calls.complete(key, calls.begin(key, 7, issued).token, 42, issued).has_value());
@@ -44,8 +47,9 @@ TEST_CASE("a store without a ledger does not run an evicted call again that had 
 
 TEST_CASE("an idempotency table runs on a store without a ledger") {
     using retry::claim_verdict;
-    retry::idempotency_table<int, int, store_without_ledger> table({.remember_for = hours(1)}, {},
-                                                                   41);
+    retry::idempotency_table<int, int, store_without_ledger> table(
+        {.remember_for = hours(1), .lease = seconds(30), .when_full = retry::when_full::refuse}, {},
+        41);
     const steady_time issued{hours(5)};
     const auto first = table.begin(1, 7, issued, issued);
     CHECK(first.token == 42);
@@ -63,7 +67,8 @@ TEST_CASE("a record that was made without `since` does not run again once it is 
     const steady_time issued{hours(5)};
     retry::memory_call_store<int, int> store;
     store.put(1, {.fingerprint = 7, .token = 1, .until = issued + hours(1), .result = 200});
-    retry::idempotency_table<int, int> table({}, std::move(store), 1);
+    retry::idempotency_table<int, int> table(
+        {.lease = seconds(30), .when_full = retry::when_full::refuse}, std::move(store), 1);
     CHECK(table.begin(1, 7, issued + hours(2), issued).verdict == retry::claim_verdict::expired);
 }
 
@@ -71,7 +76,8 @@ TEST_CASE("a last token never lowers the one in a ledger") {
     for (const auto& [given, next] : {std::pair{3U, 11U}, std::pair{20U, 21U}}) {
         retry::memory_call_store<int, int> store;
         store.set_ledger({.last_token = 10});
-        retry::idempotency_table<int, int> table({}, std::move(store), given);
+        retry::idempotency_table<int, int> table(
+            {.lease = seconds(30), .when_full = retry::when_full::refuse}, std::move(store), given);
         CHECK(table.begin(1, 7, steady_time()).token == next);
     }
 }

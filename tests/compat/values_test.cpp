@@ -218,7 +218,9 @@ TEST_CASE(
         REQUIRE(x.has_value());
         CHECK(value_text::of(*x) == R"(none(5 "a")(3 "a"))");
         const steady_time now(std::chrono::hours(1));
-        CHECK_FALSE(retry::dedup_window<std::string>({.capacity = 4}, *x, now).insert("a", now));
+        retry::dedup_window<std::string> seen(
+            {.capacity = 4, .when_full = retry::when_full::refuse}, *x, now);
+        CHECK(seen.insert("a", now) == retry::dedup_verdict::duplicate);
     }
     SECTION("more memory than the default limit") {
         // The memory of a column is counted before its first element is read. So a cut column shows the limit.

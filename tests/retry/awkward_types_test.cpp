@@ -42,30 +42,33 @@ struct sample {
 
 TEMPLATE_LIST_TEST_CASE("a dedup window recognises an awkward key", "", test::awkward_types) {
     using T = TestType;
-    const retry::dedup_options options{.capacity = keys};
+    const retry::dedup_options options{.capacity = keys, .when_full = retry::when_full::evict};
     retry::dedup_window<T> seen(options);
     for (int n = 0; n < keys; ++n) {
         const T key = awkward<T>::make(n, 0);
         bool is_new = false;
-        despite_failed_copies([&] { is_new = seen.insert(key, start); }, [] {});
+        despite_failed_copies(
+            [&] { is_new = seen.insert(key, start) == retry::dedup_verdict::accepted; }, [] {});
         REQUIRE(is_new);
     }
     const auto stored = decode<retry::dedup_snapshot<T>>(encode(seen.snapshot(start)));
     retry::dedup_window<T> restored(options, stored.value(), start);
     for (int n = 0; n < keys; ++n) {
-        REQUIRE_FALSE(seen.insert(awkward<T>::make(n, 1), start));
-        REQUIRE_FALSE(restored.insert(awkward<T>::make(n, 1), start));
+        REQUIRE(seen.insert(awkward<T>::make(n, 1), start) == retry::dedup_verdict::duplicate);
+        REQUIRE(restored.insert(awkward<T>::make(n, 1), start) == retry::dedup_verdict::duplicate);
     }
     // To forget a key, the window must find it.
-    for (int n = keys; n < 2 * keys; ++n) REQUIRE(seen.insert(awkward<T>::make(n, 0), start));
+    for (int n = keys; n < 2 * keys; ++n)
+        REQUIRE(seen.insert(awkward<T>::make(n, 0), start) == retry::dedup_verdict::accepted);
     CHECK(seen.size() == keys);
-    CHECK(seen.insert(awkward<T>::make(0, 0), start));
+    CHECK(seen.insert(awkward<T>::make(0, 0), start) == retry::dedup_verdict::accepted);
 }
 
 TEMPLATE_LIST_TEST_CASE("an idempotency table replays an awkward result for an awkward key", "",
                         test::awkward_types) {
     using T = TestType;
-    retry::idempotency_table<T, T> table;
+    retry::idempotency_table<T, T> table(
+        {.lease = no_limit, .when_full = retry::when_full::refuse});
     for (int n = 0; n < keys; ++n) {
         const T key = awkward<T>::make(n, 0);
         typename decltype(table)::claim claim{};
@@ -118,8 +121,11 @@ TEMPLATE_LIST_TEST_CASE("a producer numbers an awkward partition", "", test::awk
 
 TEST_CASE("keys with a NaN and without a codec are told apart") {
     constexpr double nan = std::numeric_limits<double>::quiet_NaN();
-    retry::dedup_window<sample> seen({.capacity = keys});
-    for (int n = 0; n < keys; ++n) REQUIRE(seen.insert({n, nan}, start));
-    for (int n = 0; n < keys; ++n) REQUIRE_FALSE(seen.insert({n, nan}, start));
-    for (int n = 0; n < keys; ++n) REQUIRE(seen.insert({n, 1}, start));
+    retry::dedup_window<sample> seen({.capacity = keys, .when_full = retry::when_full::evict});
+    for (int n = 0; n < keys; ++n)
+        REQUIRE(seen.insert({n, nan}, start) == retry::dedup_verdict::accepted);
+    for (int n = 0; n < keys; ++n)
+        REQUIRE(seen.insert({n, nan}, start) == retry::dedup_verdict::duplicate);
+    for (int n = 0; n < keys; ++n)
+        REQUIRE(seen.insert({n, 1}, start) == retry::dedup_verdict::accepted);
 }

@@ -87,7 +87,11 @@ TEMPLATE_TEST_CASE("there is no run and no success without a stored record", "",
                    by_error_code, by_status, by_number, by_nothing_but_false) {
     faults fails;
     retry::idempotency_table<int, int, failing_store<TestType>> table(
-        {.remember_for = seconds(100), .capacity = 2}, failing_store<TestType>(fails));
+        {.remember_for = seconds(100),
+         .lease = seconds(30),
+         .capacity = 2,
+         .when_full = retry::when_full::evict},
+        failing_store<TestType>(fails));
     const auto is_refused = [&](int key, steady_time now) {
         const auto claim = table.begin(key, 7, now);
         return claim.verdict == claim_verdict::full && claim.has_store_failed;

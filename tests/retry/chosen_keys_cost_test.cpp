@@ -29,16 +29,19 @@ constexpr steady_time now(1h);
 
 template <class Key>
 void remember(const std::vector<Key>& keys) {
-    retry::dedup_window<Key> seen({.remember_for = 1h, .capacity = keys.size()});
+    retry::dedup_window<Key> seen(
+        {.remember_for = 1h, .capacity = keys.size(), .when_full = retry::when_full::evict});
     std::size_t fresh = 0;
     for (int time = 0; time < 2; ++time)
-        for (const Key& k : keys) fresh += seen.insert(k, now) ? 1U : 0U;
+        for (const Key& k : keys)
+            fresh += seen.insert(k, now) == retry::dedup_verdict::accepted ? 1U : 0U;
     REQUIRE(fresh == keys.size());
 }
 
 template <class Key>
 void call(const std::vector<Key>& keys) {
-    retry::idempotency_table<Key, int> calls({.capacity = keys.size()});
+    retry::idempotency_table<Key, int> calls(
+        {.lease = no_limit, .capacity = keys.size(), .when_full = retry::when_full::refuse});
     for (const Key& k : keys) {
         const auto claim = calls.begin(k, 0, now);
         REQUIRE(calls.complete(k, claim.token, 7, now).has_value());

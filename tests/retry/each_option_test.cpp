@@ -388,41 +388,57 @@ TEST_CASE("each option of hedging") {
 }
 
 TEST_CASE("each option of the tables that recognise repetitions") {
-    const auto dedup = check_of<retry::dedup_window<int>, retry::dedup_options>([](auto& seen) {
-        return seen.insert(1, start) && !seen.insert(1, start) && seen.insert(2, later);
-    });
-    dedup.works({.remember_for = nanoseconds::max()});
-    dedup.works({.capacity = 1});
-    dedup.refuses("remember_for", {.remember_for = zero});
-    dedup.refuses("capacity", {.capacity = 0});
-    dedup.refuses("capacity", {.capacity = std::numeric_limits<std::size_t>::max()});
+    // These options have no default that check_of could try.
+    const retry::when_full choice = GENERATE(retry::when_full::refuse, retry::when_full::evict);
+    const option_check<retry::dedup_options> dedup{
+        [](const retry::dedup_options& o) { const retry::dedup_window<int> made(o); },
+        [](const retry::dedup_options& o) {
+            using enum retry::dedup_verdict;
+            retry::dedup_window<int> seen(o);
+            return seen.insert(1, start) == accepted && seen.insert(1, start) == duplicate &&
+                   seen.insert(2, later) == accepted;
+        }};
+    dedup.works({.when_full = choice});
+    dedup.works({.remember_for = nanoseconds::max(), .when_full = choice});
+    dedup.works({.capacity = 1, .when_full = choice});
+    dedup.refuses("remember_for", {.remember_for = zero, .when_full = choice});
+    dedup.refuses("capacity", {.capacity = 0, .when_full = choice});
+    dedup.refuses("capacity",
+                  {.capacity = std::numeric_limits<std::size_t>::max(), .when_full = choice});
 
-    const auto calls =
-        check_of<retry::idempotency_table<int, int>, retry::idempotency_options>([](auto& table) {
+    const option_check<retry::idempotency_options> calls{
+        [](const retry::idempotency_options& o) {
+            const retry::idempotency_table<int, int> made(o);
+        },
+        [](const retry::idempotency_options& o) {
             using enum retry::claim_verdict;
+            retry::idempotency_table<int, int> table(o);
             return table.begin(1, 7, start).verdict == run &&
                    table.begin(1, 7, start).verdict == wait &&
                    table.begin(1, 7, later).verdict == run;
-        });
-    calls.works({.remember_for = seconds(1)});
-    calls.works({.lease = hours(48)});
-    calls.works({.capacity = 1});
-    calls.works({.remember_for = no_limit});
-    calls.refuses("remember_for", {.remember_for = zero});
-    calls.refuses("lease", {.lease = zero});
-    calls.refuses("capacity", {.capacity = 0});
+        }};
+    const seconds lease(30);
+    calls.works({.lease = hours(48), .when_full = choice});
+    calls.works({.remember_for = seconds(1), .lease = lease, .when_full = choice});
+    calls.works({.lease = lease, .capacity = 1, .when_full = choice});
+    calls.works({.remember_for = no_limit, .lease = lease, .when_full = choice});
+    calls.refuses("remember_for", {.remember_for = zero, .lease = lease, .when_full = choice});
+    calls.refuses("lease", {.lease = zero, .when_full = choice});
+    calls.refuses("capacity", {.lease = lease, .capacity = 0, .when_full = choice});
 }
 
 TEST_CASE("what has no limit outlasts a century") {
     const steady_time first = GENERATE(steady_time(hours(-5)), steady_time(hours(5)));
     const steady_time last = first + hours(100 * 365 * 24);
 
-    retry::dedup_window<int> seen({.remember_for = no_limit});
-    CHECK(seen.insert(1, first));
-    CHECK_FALSE(seen.insert(1, first));
-    CHECK_FALSE(seen.insert(1, last));
+    retry::dedup_window<int> seen(
+        {.remember_for = no_limit, .when_full = retry::when_full::refuse});
+    CHECK(seen.insert(1, first) == retry::dedup_verdict::accepted);
+    CHECK(seen.insert(1, first) == retry::dedup_verdict::duplicate);
+    CHECK(seen.insert(1, last) == retry::dedup_verdict::duplicate);
 
-    retry::idempotency_table<int, int> calls({.remember_for = no_limit, .lease = no_limit});
+    retry::idempotency_table<int, int> calls(
+        {.remember_for = no_limit, .lease = no_limit, .when_full = retry::when_full::refuse});
     REQUIRE(calls.complete(1, calls.begin(1, 7, first).token, 42, first).has_value());
     CHECK(calls.begin(2, 7, first).verdict == retry::claim_verdict::run);
     CHECK(calls.begin(1, 7, last).verdict == retry::claim_verdict::replay);

@@ -42,11 +42,12 @@ using answers = std::vector<std::uint64_t>;
 
 answers of_dedup_window(const hash_key& key) {
     answers all;
-    const retry::dedup_options options{.remember_for = 5s, .capacity = 60};
+    const retry::dedup_options options{
+        .remember_for = 5s, .capacity = 60, .when_full = retry::when_full::evict};
     retry::dedup_window<std::string> seen(options, key);
     steady_time last;
     for_each_call([&](const std::string& name, std::uint64_t, steady_time now) {
-        all.push_back(seen.insert(name, now) ? 1 : 0);
+        all.push_back(static_cast<std::uint64_t>(seen.insert(name, now)));
         all.push_back(seen.size());
         last = now;
     });
@@ -62,7 +63,8 @@ answers of_idempotency_table(const hash_key& key) {
     answers all;
     using store = retry::memory_call_store<std::string, int>;
     retry::idempotency_table<std::string, int> calls(
-        {.remember_for = 5s, .lease = 1s, .capacity = 60}, store(key));
+        {.remember_for = 5s, .lease = 1s, .capacity = 60, .when_full = retry::when_full::evict},
+        store(key));
     for_each_call([&](const std::string& name, std::uint64_t what, steady_time now) {
         const auto claim = calls.begin(name, 0, now, now - 1s);
         all.push_back(static_cast<std::uint64_t>(claim.verdict));

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSL-1.0
 
 // Random schedules of an idempotency table against a memory without bounds: calls that begin, end, are given up, repeat and
-// expire; clocks that step back; restarts over what a store has kept, with other options.
+// expire; clocks that step back; restarts over what a store has kept, with other options. A table that refuses when it
+// is full must forget nothing early.
 
 #include <algorithm>
 #include <chrono>
@@ -26,6 +27,7 @@ using namespace std::chrono_literals;
 using namespace coterie;
 using retry::claim_verdict;
 using retry::idempotency_options;
+using retry::when_full;
 
 namespace {
 
@@ -89,6 +91,8 @@ struct truth {
     std::uint64_t token = 0;  // of who runs it
     steady_time lease_end = steady_time::min();
     bool was_abandoned = false;
+    steady_time kept_until = steady_time::min();  // by the options of its last change
+    bool may_be_evicted = false;
 };
 
 /// Who was told to run a call, and believes so until the end.
@@ -103,7 +107,8 @@ idempotency_options random_options(rng& random) {
     };
     return {.remember_for = ms(400),
             .lease = ms(100),
-            .capacity = uniform_between(random, std::size_t{1}, std::size_t{8})};
+            .capacity = uniform_between(random, std::size_t{1}, std::size_t{8}),
+            .when_full = bernoulli(random, 0.5) ? when_full::refuse : when_full::evict};
 }
 
 }  // namespace
@@ -111,8 +116,8 @@ idempotency_options random_options(rng& random) {
 TEST_CASE("no schedule runs a call twice, and a restart changes no answer") {
     rng random(test::seed(), "idempotency model");
     std::map<claim_verdict, int> seen;
-    int run_again = 0;
-    for (int round = 0; round < 150; ++round) {
+    int run_again = 0, refused_with_results = 0, owed_after_lease = 0;
+    for (int round = 0; round < 300; ++round) {
         disk kept;
         auto options = random_options(random);
         std::optional<table> t(std::in_place, options, on_disk{&kept});
@@ -141,12 +146,24 @@ TEST_CASE("no schedule runs a call twice, and a restart changes no answer") {
             disk copy = kept;
             table restarted(options, on_disk{&copy});
             const auto other = restarted.begin(key, 1, told, what.issued);
+            const bool evicts = options.when_full == when_full::evict;
+            if (evicts && kept.find(key) == nullptr && kept.size() >= options.capacity) {
+                for (auto& [k, x] : all) x.may_be_evicted = true;
+            }
             const auto claim = t->begin(key, 1, at, what.issued);
+            if (!evicts) REQUIRE(t->early_evictions() == 0);
             REQUIRE(other.verdict == claim.verdict);
             REQUIRE(other.token == claim.token);
             REQUIRE(other.until == claim.until);
             ++seen[claim.verdict];
             const bool is_led = told < what.lease_end;
+            if (told < what.kept_until && !what.may_be_evicted && !what.was_abandoned) {
+                if (what.answer) REQUIRE(claim.verdict == claim_verdict::replay);
+                if (!what.answer && !is_led) {
+                    REQUIRE(claim.is_rerun);
+                    ++owed_after_lease;
+                }
+            }
             switch (claim.verdict) {
                 case claim_verdict::run:
                     REQUIRE(!what.answer.has_value());
@@ -155,20 +172,24 @@ TEST_CASE("no schedule runs a call twice, and a restart changes no answer") {
                     run_again += what.token != 0 && what.was_abandoned ? 1 : 0;
                     last_token = what.token = claim.token;
                     what.lease_end = claim.until;
-                    what.was_abandoned = false;
+                    what.kept_until = claim.until + options.remember_for;
+                    what.was_abandoned = what.may_be_evicted = false;
                     runners.push_back({key, claim.token});
                     break;
                 case claim_verdict::wait: REQUIRE((is_led && claim.until == what.lease_end)); break;
                 case claim_verdict::replay: REQUIRE(what.answer == *claim.result); break;
                 case claim_verdict::expired: REQUIRE(what.issued <= t->horizon()); break;
                 case claim_verdict::full: {
-                    std::size_t led = 0;
+                    std::size_t led = 0, remembered = 0;
                     for (const auto& [k, x] : all) {
                         const record* const r = kept.find(k);
                         led += r != nullptr && !r->is_over() ? 1U : 0U;
+                        remembered += told < x.kept_until ? 1U : 0U;
                     }
-                    REQUIRE(led == kept.size());
-                    REQUIRE(led >= options.capacity);
+                    REQUIRE(kept.size() >= options.capacity);
+                    if (evicts) REQUIRE(led == kept.size());
+                    if (!has_changed) REQUIRE(remembered >= options.capacity);
+                    refused_with_results += led < kept.size() ? 1 : 0;
                     break;
                 }
                 case claim_verdict::mismatch: FAIL("all have the same parameters");
@@ -182,6 +203,12 @@ TEST_CASE("no schedule runs a call twice, and a restart changes no answer") {
                 if (bernoulli(random, 0.5)) {
                     options = random_options(random);
                     has_changed = true;
+                    // A result has its end in its record. A claim is kept by the present options.
+                    for (auto& [key, call] : all) {
+                        if (call.lease_end == steady_time::min()) continue;
+                        call.kept_until =
+                            std::min(call.kept_until, call.lease_end + options.remember_for);
+                    }
                 }
                 restart();
             } else if (what < 0.6 || runners.empty()) {
@@ -198,6 +225,7 @@ TEST_CASE("no schedule runs a call twice, and a restart changes no answer") {
                     if (t->complete(r.key, r.token, result, now())) {
                         REQUIRE(is_mine);
                         call.answer = result;
+                        call.kept_until = told + options.remember_for;
                         call.lease_end = steady_time::min();
                     }
                     runners.erase(which);
@@ -205,6 +233,7 @@ TEST_CASE("no schedule runs a call twice, and a restart changes no answer") {
                     if (t->abandon(r.key, r.token)) {
                         REQUIRE(is_mine);
                         call.was_abandoned = true;
+                        call.kept_until = told + options.remember_for;
                         call.lease_end = steady_time::min();
                         // Whoever asks next may run it, while there is room and time to know of it.
                         const bool is_known =
@@ -217,12 +246,13 @@ TEST_CASE("no schedule runs a call twice, and a restart changes no answer") {
                 } else if (const auto until = t->renew(r.key, r.token, now())) {
                     REQUIRE(is_mine);
                     call.lease_end = *until;
+                    call.kept_until = *until + options.remember_for;
                 }
             }
         }
         // In the long run nobody runs anything, and there is no more than there should be.
         latest += 1h;
-        (void)begin(1'000'000);
+        REQUIRE(begin(1'000'000) == claim_verdict::run);
         REQUIRE(kept.size() <= options.capacity);
     }
     for (const auto v : {claim_verdict::run, claim_verdict::wait, claim_verdict::replay,
@@ -231,12 +261,16 @@ TEST_CASE("no schedule runs a call twice, and a restart changes no answer") {
         CHECK(seen[v] > 50);
     }
     CHECK(run_again > 50);
+    CHECK(refused_with_results > 50);
+    CHECK(owed_after_lease > 50);
 }
 
 TEST_CASE("a lease after a step of the clock ends, though each request has a process of its own") {
     disk kept;
     const auto begin = [&](int key, steady_time now) {
-        return table({}, on_disk{&kept}).begin(key, 1, now).verdict;
+        return table({.lease = 30s, .when_full = when_full::refuse}, on_disk{&kept})
+            .begin(key, 1, now)
+            .verdict;
     };
     REQUIRE(begin(1, start + 12h) == claim_verdict::run);
     REQUIRE(begin(2, start) == claim_verdict::run);

@@ -28,11 +28,15 @@ using retry::claim_verdict;
 using retry::idempotency_errc;
 using retry::idempotency_options;
 using retry::idempotency_table;
+using retry::when_full;
 
 namespace {
 
 constexpr steady_time start(1000s);
-constexpr idempotency_options small{.remember_for = 100s, .lease = 10s, .capacity = 3};
+constexpr idempotency_options small{
+    .remember_for = 100s, .lease = 10s, .capacity = 3, .when_full = when_full::evict};
+constexpr idempotency_options refusing{
+    .remember_for = 100s, .lease = 10s, .capacity = 3, .when_full = when_full::refuse};
 using table = idempotency_table<std::string, int>;
 
 constexpr std::uint64_t parameters = 42;
@@ -95,8 +99,8 @@ TEST_CASE("when a lease is over another takes the call, and the first is fenced"
     CHECK(*t.begin("a", parameters, start + 12s).result == 2);
 }
 
-TEST_CASE("a call that outlasts the default lease runs again, and both runs are told") {
-    table t;
+TEST_CASE("a call that outlasts its lease runs again, and both runs are told") {
+    table t({.lease = 30s, .when_full = when_full::refuse});
     const auto first = t.begin("a", parameters, start);
     CHECK(!first.is_rerun);
     CHECK(t.begin("a", parameters, start + 29s).verdict == claim_verdict::wait);
@@ -125,10 +129,90 @@ TEST_CASE("a table counts the calls that it evicts early, if they may have run")
     CHECK(t.early_evictions() == 2);
 }
 
+TEST_CASE("without a limit on its lease, a slow call keeps each duplicate out until it ends") {
+    table t({.lease = no_limit,
+             .capacity = 1,
+             .when_full = GENERATE(when_full::refuse, when_full::evict)});
+    const auto first = t.begin("a", parameters, start);
+    for (const steady_time now : {start + 31s, start + 100s, start + 1000h}) {
+        CHECK(t.begin("a", parameters, now).verdict == claim_verdict::wait);
+        CHECK(t.begin("b", parameters, now).verdict == claim_verdict::full);
+    }
+    SECTION("with a result") {
+        REQUIRE(t.complete("a", first.token, 7, start + 1000h).has_value());
+        CHECK(t.begin("a", parameters, start + 1001h).verdict == claim_verdict::replay);
+    }
+    SECTION("without one") {
+        REQUIRE(t.abandon("a", first.token).has_value());
+        CHECK(t.begin("b", parameters, start + 1001h).verdict == claim_verdict::run);
+    }
+    CHECK(t.reruns() == 0);
+}
+
+TEST_CASE("a stored claim without a limit ends by the token in its record") {
+    const call_record<int> crashed{parameters, 17, start, steady_time::max(), std::nullopt};
+    retry::memory_call_store<std::string, int> store;
+    store.put("a", crashed);
+    table t({.lease = no_limit, .when_full = when_full::refuse}, std::move(store), 17);
+    CHECK(t.begin("a", parameters, start + 1000h).verdict == claim_verdict::wait);
+    REQUIRE(t.abandon("a", crashed.token).has_value());
+    CHECK(t.begin("a", parameters, start + 1000h).verdict == claim_verdict::run);
+}
+
+TEST_CASE("a table that refuses forgets no call early, and runs a refused call once it has room") {
+    table t(refusing);
+    for (int i = 0; i < 3; ++i) run(t, std::to_string(i), i, start + i * 1s);
+    const steady_time last = start + 100s - 1ns;
+    const auto refused = t.begin("new", parameters, last);
+    CHECK(refused.verdict == claim_verdict::full);
+    CHECK(!refused.has_store_failed);
+    for (int i = 0; i < 3; ++i)
+        CHECK(t.begin(std::to_string(i), parameters, last).verdict == claim_verdict::replay);
+    CHECK(t.horizon() == steady_time::min());
+
+    CHECK(t.begin("new", parameters, start + 100s).verdict == claim_verdict::run);
+    CHECK(t.refusals() == 1);
+    CHECK(t.early_evictions() == 0);
+}
+
+TEST_CASE("a table that refuses remembers a run after its lease, but not for ever") {
+    table t(refusing);
+    const auto slow = t.begin("slow", parameters, start);
+    for (const char* const key : {"dead", "dead too"})
+        REQUIRE(t.begin(key, parameters, start).verdict == claim_verdict::run);
+    const steady_time last = start + 10s + 100s - 1ns;
+    CHECK(t.begin("new", parameters, last).verdict == claim_verdict::full);
+
+    SECTION("it may still finish") { CHECK(t.complete("slow", slow.token, 1, last).has_value()); }
+    SECTION("its duplicate is told of it") { CHECK(t.begin("slow", parameters, last).is_rerun); }
+    CHECK(t.begin("new", parameters, last + 1ns).verdict == claim_verdict::run);
+    CHECK(t.early_evictions() == 0);
+}
+
+TEST_CASE("a store above the capacity opens whole") {
+    retry::memory_call_store<std::string, int> store;
+    for (int i = 0; i < 5; ++i)
+        store.put(std::to_string(i), {parameters, 1, start, start + 10s + i * 1s, i});
+    const idempotency_options options = GENERATE(small, refusing);
+    table t(options, std::move(store), 1);
+    for (int i = 0; i < 5; ++i)
+        CHECK(t.begin(std::to_string(i), parameters, start).verdict == claim_verdict::replay);
+
+    if (options.when_full == when_full::refuse) {
+        CHECK(t.begin("new", parameters, start + 12s - 1ns).verdict == claim_verdict::full);
+        CHECK(t.begin("new", parameters, start + 12s).verdict == claim_verdict::run);
+        CHECK(t.early_evictions() == 0);
+    } else {
+        CHECK(t.begin("new", parameters, start).verdict == claim_verdict::run);
+        CHECK(t.early_evictions() == 3);
+    }
+    CHECK(t.size() == 3);
+}
+
 // This pins documented limits: the table knows only the times that it is given.
 TEST_CASE("a call runs again after a step forward, if it has no time of issue or a later one") {
     const steady_time stepped = start + 25h;
-    table t;
+    table t({.lease = 30s, .when_full = when_full::refuse});
     run(t, "a", 1, start);
     run(t, "b", 1, start);
     CHECK(t.begin("a", parameters, stepped, start).verdict == claim_verdict::expired);
@@ -258,7 +342,9 @@ TEST_CASE("whatever crashes, repeats and expires, a call has one answer") {
     rng random(test::seed(), "chaos");
     std::map<claim_verdict, int> seen;
     for (int round = 0; round < 50; ++round) {
-        idempotency_table<int, int> t({.remember_for = 200ms, .lease = 50ms, .capacity = 2});
+        const when_full choice = round % 2 == 0 ? when_full::evict : when_full::refuse;
+        idempotency_table<int, int> t(
+            {.remember_for = 200ms, .lease = 50ms, .capacity = 2, .when_full = choice});
         std::map<int, std::pair<std::uint64_t, int>> effects;  // of a key: the token, and how often
         std::map<int, int> answers;
         std::map<int, steady_time> issued;
@@ -331,7 +417,7 @@ TEST_CASE("a call that was given up may be run, though what was issued later is 
 }
 
 TEST_CASE("calls that were given up make room for others") {
-    table t(small);
+    table t(GENERATE(small, refusing));
     for (int i = 0; i < 3; ++i) {
         const auto claim = t.begin(std::to_string(i), parameters, start);
         if (i > 0) CHECK(t.abandon(std::to_string(i), claim.token).has_value());

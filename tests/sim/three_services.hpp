@@ -31,7 +31,9 @@ struct payment_service {
         std::multiset<int> charges;
         std::optional<retry::idempotency_table<int, int>> keys;
         run.add_nodes([&](sim::node& self) {
-            if (!is_corrected || !keys) keys.emplace();
+            if (!is_corrected || !keys)
+                keys.emplace(retry::idempotency_options{.lease = no_limit,
+                                                        .when_full = retry::when_full::refuse});
             net.on_message(self, [&](auto client, int key) {
                 const auto claim = keys->begin(key, 0, self.now());
                 if (claim.verdict == retry::claim_verdict::run) {

@@ -72,7 +72,7 @@ void check_duration(const Options& options, Time& field, std::string_view path,
     check_duration_message(options.find_bad(), path, "");
     field = no_limit;
     check_duration_message(options.find_bad(), path, takes_no_limit ? "" : ", since ");
-    for (const auto wrapped : overflowed_maxima<decltype(field - Time())>()) {
+    for (const auto wrapped : overflowed_maxima<decltype(field - field)>()) {
         field = Time(wrapped);
         check_duration_message(options.find_bad(), path, "coterie::no_limit");
         if (takes_no_limit)

@@ -23,6 +23,8 @@
 // The C++ type of a policy selects the kind of backoff, jitter and window. proportional_jitter adds the key `jitter`,
 // from 0 to 1. A missing key takes its default even with `get_to`; in `throttled`, it takes the value from `backoff`.
 // The constants "no_limit", "unlimited_attempts" and "automatic" are strings with their names.
+//
+// `lease` and `when_full` have no default, so their keys are required. `when_full` is "refuse" or "evict".
 
 #include <concepts>
 #include <type_traits>
@@ -64,10 +66,19 @@ struct nlohmann::adl_serializer<T, void> {
     template <class Json>
         requires coterie::adapt::detail::json_readable<T>
     static void from_json(const Json& value, T& x) {
-        T read{};
+        T read = coterie::adapt::detail::before_reading<T>();
         coterie::adapt::detail::read_json(coterie::adapt::detail::json_input<Json>{value, ""},
                                           read);
         x = std::move(read);
+    }
+
+    /// nlohmann-json prefers this form, for which it constructs no default.
+    template <class Json>
+        requires coterie::adapt::detail::has_required_options<T>
+    static T from_json(const Json& value) {
+        T read = coterie::adapt::detail::before_reading<T>();
+        from_json(value, read);
+        return read;
     }
 
     template <class Json>

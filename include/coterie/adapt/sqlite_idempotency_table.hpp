@@ -36,7 +36,6 @@
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/text.hpp>
 #include <coterie/core/wire.hpp>
-#include <coterie/retry/idempotency_table.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
@@ -53,7 +52,9 @@ struct sqlite_idempotency_options {
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
         COTERIE_DETAIL_REFUSE_OVERFLOW(max_work_time);
         if (max_work_time.count() <= 0) return "max_work_time: expected more than 0";
-        return retry::idempotency_options{.remember_for = remember_for}.find_bad();
+        COTERIE_DETAIL_REFUSE_OVERFLOW(remember_for);
+        if (remember_for.count() <= 0) return "remember_for: expected more than 0";
+        return nullptr;
     }
 };
 

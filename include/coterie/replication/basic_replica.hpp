@@ -476,9 +476,10 @@ private:
         syncing_keys_;        // changed since the last sync, or before this one
     std::uint64_t life_ = 0;  // of this start
     std::uint64_t lives_ = 0;
-    // The last updates that it was asked for, however long ago.
+    // The last updates that it was asked for, however long ago. No key expires, so refusing would end all updates.
     retry::dedup_window<std::uint64_t> updates_{
-        {.remember_for = std::chrono::nanoseconds::max(), .capacity = 4096}, identity_.secret};
+        {.remember_for = no_limit, .capacity = 4096, .when_full = retry::when_full::evict},
+        identity_.secret};
 
     hint_queue<Key> hints_;
     std::map<std::string, detail::handover_window<Key, Value>> handovers_;  // by their receiver

@@ -4,7 +4,7 @@
 // Runs a call once, however often it arrives. The client gives each call a key. The table says whether to run the
 // call, to wait for whoever runs it, or to repeat the first answer.
 //
-//   retry::idempotency_table<id::uuid, reply> calls({.remember_for = 24h, .lease = 30s});
+//   retry::idempotency_table<id::uuid, reply> calls({.lease = no_limit, .when_full = retry::when_full::refuse});
 //   const auto claim = calls.begin(key, fingerprint_of(request), now);
 //   switch (claim.verdict) {
 //       case retry::claim_verdict::run:                                // and then say what came of it
@@ -14,7 +14,7 @@
 //
 // Whoever runs a call holds a lease. When the lease ends, the next request may run the call, with a larger fencing
 // token. Give the token to the storage that the call writes to, and let it refuse older tokens. Then a process that
-// only seemed dead does no harm.
+// only seemed dead does no harm. The table cannot see a handler end, so the lease has no default.
 //
 // The table remembers calls for a limited time and number. A call without a record may have been forgotten. If the
 // client says when it issued the call, the table refuses such a call as expired. A store that outlives the process
@@ -32,8 +32,10 @@
 #include <coterie/core/expected.hpp>
 #include <coterie/retry/call_record.hpp>
 #include <coterie/retry/call_store.hpp>  // IWYU pragma: export
+#include <coterie/retry/detail/required_lease.hpp>
 #include <coterie/retry/detail/store_writer.hpp>
 #include <coterie/retry/detail/table_time.hpp>
+#include <coterie/retry/when_full.hpp>  // IWYU pragma: export
 
 namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
@@ -44,7 +46,7 @@ enum class claim_verdict : std::uint8_t {
     replay,    ///< the call was run; send its result again
     mismatch,  ///< the key was used for a call with other parameters; refuse the call
     expired,   ///< the call is too old to know whether it was run; refuse it
-    full,  ///< as many calls are running as the table holds, or its store failed; try again later
+    full,      ///< the table has no room for a new call, or its store failed; try again later
 };
 
 [[nodiscard]] constexpr const char* describe(claim_verdict v) noexcept {
@@ -90,15 +92,20 @@ constexpr claim_verdict verdict_of(const call_record<Result>& record, std::uint6
 
 }  // namespace detail
 
-/// Options of an idempotency_table: times, and the number of calls.
+/// Options of an idempotency_table: times, the number of calls, and what it does when it is full.
 ///
-/// `remember_for` is how long a call is remembered when it is over. `lease` is how long a call may run before another
-/// one may run it. `capacity` is the largest number of records. Requires: all above zero. The times may be
-/// `no_limit`.
+/// Requires: the times and `capacity` are above zero. The times may be `no_limit`.
 struct idempotency_options {
+    /// How long a call is remembered after it is over, or after its lease has ended.
     std::chrono::nanoseconds remember_for = std::chrono::hours(24);
-    std::chrono::nanoseconds lease = std::chrono::seconds(30);
+    /// How long a call may run before a duplicate runs beside it: a duration, or `no_limit`. It has no default.
+    ///
+    /// With `no_limit`, only complete() and abandon() end a claim, also one that a store has kept over a crash.
+    detail::required_lease lease;
+    /// The number of records with which the table is full.
     std::size_t capacity = 100'000;
+    /// What a full table does with a new call. It has no default. A call is never evicted during its lease.
+    retry::when_full when_full;
 
     /// Returns a message that names an invalid option, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
@@ -138,13 +145,15 @@ public:
         bool is_rerun = false;
     };
 
-    explicit idempotency_table(const idempotency_options& o = {})
-        : idempotency_table(o, Store(), 0) {}
+    // clang-format off: compilers quote this line in their error
+    idempotency_table() = delete;  // Pass options, with .lease = a time or no_limit, and .when_full = retry::when_full::refuse or retry::when_full::evict.
+    // clang-format on
+    explicit idempotency_table(const idempotency_options& o) : idempotency_table(o, Store(), 0) {}
     /// Makes a table of a store that may have records already.
     ///
-    /// The options may differ from the earlier ones. If there are more than `capacity` records, the first call
-    /// forgets the oldest. If there are records and the ledger has no token, as in a store of 0.1.0, tokens go on
-    /// 2^48 above those of the oldest records.
+    /// The options may differ from the earlier ones. Records keep their times, and expire in the order of their
+    /// queue. A store with more than `capacity` records opens whole, and the table is then full. If there are records
+    /// and the ledger has no token, as in a store of 0.1.0, tokens go on 2^48 above those of the oldest records.
     idempotency_table(const idempotency_options& o, Store store)
         requires ledger_store<Store>
         : idempotency_table(o, std::move(store), 0) {
@@ -198,6 +207,9 @@ public:
     /// Returns the number of calls that this object has evicted for lack of room, although they may have run.
     [[nodiscard]] std::uint64_t early_evictions() const noexcept { return early_evictions_; }
 
+    /// Returns how often this object has given the verdict `full` for lack of room.
+    [[nodiscard]] std::uint64_t refusals() const noexcept { return refusals_; }
+
     /// Returns the number of claims with `is_rerun` that this object has given.
     [[nodiscard]] std::uint64_t reruns() const noexcept { return reruns_; }
 
@@ -244,7 +256,9 @@ private:
     outcome put(const Key& key, call_record<Result> record);
     outcome erase(const Key& key);
     outcome forget_expired();
-    outcome make_room(std::size_t capacity);
+    bool is_needed(const call_record<Result>& record) const noexcept;
+    bool can_make_room(const call_record<Result>* record) const noexcept;
+    outcome make_room();
 
     idempotency_options options_;
     Store store_;
@@ -253,6 +267,7 @@ private:
     detail::table_time time_;
     std::optional<steady_time> first_use_;
     std::uint64_t early_evictions_ = 0;
+    std::uint64_t refusals_ = 0;
     std::uint64_t reruns_ = 0;
 };
 
@@ -276,12 +291,15 @@ template <class Key, class Result, call_store<Key, Result> Store>
 auto idempotency_table<Key, Result, Store>::begin(const Key& key, std::uint64_t fingerprint,
                                                   steady_time now, steady_time issued) -> claim {
     advance(now);
-    const bool can_erase = forget_expired() && make_room(options_.capacity);
+    const bool can_erase = forget_expired().has_value();
     // A store that cannot erase can still replay.
     if (const auto* const record = store_.find(key)) return answer(key, *record, fingerprint);
     if (issued <= ledger_.horizon) return {claim_verdict::expired};
-    if (!can_erase || !make_room(options_.capacity - 1)) return failed_claim();
-    if (store_.size() >= options_.capacity) return {claim_verdict::full};
+    if (!can_erase || !make_room()) return failed_claim();
+    if (store_.size() >= options_.capacity) {
+        ++refusals_;
+        return {claim_verdict::full};
+    }
     if (issued <= ledger_.horizon) return {claim_verdict::expired};
     // The call may have been issued before the clock stepped back.
     return take(key, fingerprint, issued <= ledger_.latest ? issued : steady_time::min(), false);
@@ -385,17 +403,35 @@ inline auto idempotency_table<Key, Result, Store>::forget_expired() -> outcome {
     return {};
 }
 
-/// Forgets runs whose lease is over, and the oldest of what is over, until there are so many calls or all are running.
+/// Whether the table owes a duplicate what this record says. A run whose lease has ended may still have taken effect,
+/// so it counts for `remember_for` too. It does not count for ever, or dead runs would fill a table that refuses.
 template <class Key, class Result, call_store<Key, Result> Store>
-inline auto idempotency_table<Key, Result, Store>::make_room(std::size_t capacity) -> outcome {
-    while (store_.size() > capacity) {
+bool idempotency_table<Key, Result, Store>::is_needed(
+    const call_record<Result>& record) const noexcept {
+    if (record.was_abandoned) return false;
+    return ledger_.latest <
+           (record.result ? record.until : saturating_add(record.until, options_.remember_for));
+}
+
+/// Whether there is a record, and it may give its place to a new call.
+template <class Key, class Result, call_store<Key, Result> Store>
+bool idempotency_table<Key, Result, Store>::can_make_room(
+    const call_record<Result>* record) const noexcept {
+    if (record == nullptr) return false;
+    if (!record->is_over() && ledger_.latest < record->until) return false;
+    return options_.when_full == when_full::evict || !is_needed(*record);
+}
+
+/// Forgets runs whose lease is over, and then the oldest of what is over, until one more call fits or nothing may go.
+template <class Key, class Result, call_store<Key, Result> Store>
+inline auto idempotency_table<Key, Result, Store>::make_room() -> outcome {
+    while (store_.size() >= options_.capacity) {
         auto oldest = store_.front(false);
-        if (oldest.key == nullptr || oldest.record->until > ledger_.latest)
-            oldest = store_.front(true);
-        if (oldest.key == nullptr) break;
-        const bool may_have_run = !oldest.record->was_abandoned;
+        if (!can_make_room(oldest.record)) oldest = store_.front(true);
+        if (!can_make_room(oldest.record)) break;
+        const bool is_early = is_needed(*oldest.record);
         if (const auto forgotten = forget(oldest); !forgotten) return forgotten;
-        if (may_have_run) ++early_evictions_;
+        if (is_early) ++early_evictions_;
     }
     return {};
 }

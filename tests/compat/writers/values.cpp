@@ -148,9 +148,20 @@ private:
         }
         return x;
     }
+    /// Until 0.5.0 a full window always evicted, and had no option for that.
+    template <class Options>
+    static Options evicting() {
+        constexpr std::chrono::hours hour(1);
+        if constexpr (requires(Options o) { o.when_full; }) {
+            return {.remember_for = hour,
+                    .capacity = 4,
+                    .when_full = decltype(Options::when_full)::evict};
+        } else {
+            return {.remember_for = hour, .capacity = 4};
+        }
+    }
     retry::dedup_snapshot<std::string> make(tag<retry::dedup_snapshot<std::string>> /*type*/) {
-        retry::dedup_window<std::string> window(
-            {.remember_for = std::chrono::hours(1), .capacity = 4});
+        retry::dedup_window<std::string> window(evicting<retry::dedup_options>());
         steady_time now = time();
         for (std::uint64_t n = below(12); n > 0; --n) {
             now += std::chrono::milliseconds(below(600'000));

@@ -70,8 +70,8 @@ void use_as_keys() {
     (void)or_set<key<FloatValue>>().contains({});  // error: its bytes are not canonical
     (void)lww_map<key<Int32Value>, int>();  // error: its bytes are not canonical
     (void)or_map<key<Int64Value>, lww_register<int>>();  // error: its bytes are not canonical
-    (void)retry::dedup_window<key<StringValue>>().insert({}, {});  // error: its bytes are not canonical
-    (void)retry::idempotency_table<key<UInt32Value>, int>().begin({}, 0, {});  // error: its bytes are not canonical
+    (void)retry::dedup_window<key<StringValue>>({.when_full = retry::when_full::refuse}).insert({}, {});  // error: its bytes are not canonical
+    (void)retry::idempotency_table<key<UInt32Value>, int>({.lease = no_limit, .when_full = retry::when_full::refuse}).begin({}, 0, {});  // error: its bytes are not canonical
     (void)replication::detail::token_for(replication::store_identity<key<UInt64Value>>(), key<UInt64Value>());  // error: its bytes are not canonical
     (void)g_set<std::pair<int, key<BoolValue>>>();  // error: its bytes are not canonical
     (void)or_set<tree>().contains({});  // error: its bytes are not canonical

@@ -205,7 +205,7 @@ private:
     sim::node& self_;
     sim::network<bank_message>& net_;
     const payments::mistakes& mistake_;
-    table calls_;
+    table calls_{{.lease = std::chrono::seconds(30), .when_full = retry::when_full::refuse}};
 };
 
 /// Awaits a node's timers, as retry_async wants it.

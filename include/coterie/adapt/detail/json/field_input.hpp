@@ -23,6 +23,7 @@
 
 #include <coterie/adapt/detail/json/field_output.hpp>
 #include <coterie/adapt/detail/json/json_input.hpp>
+#include <coterie/adapt/detail/json/json_options.hpp>
 #include <coterie/adapt/detail/json/json_values.hpp>
 #include <coterie/adapt/detail/json/own_json.hpp>
 #include <coterie/adapt/detail/text/crdt_content.hpp>
@@ -165,7 +166,7 @@ void read_json_array(const json_input<Json>& in, T& x) {
     if (!in.value.is_array()) in.expected("an array");
     x.clear();
     for (std::size_t i = 0; i < in.value.size(); ++i) {
-        auto element = typename json_element<T>::type();
+        auto element = detail::before_reading<typename json_element<T>::type>();
         detail::read_json_field(in.element(i), element);
         if constexpr (requires { x.before_begin(); }) {
             x.push_front(std::move(element));
@@ -187,7 +188,7 @@ void read_json_object(const json_input<Json>& in, T& x) {
         const json_input<Json> member = in.member(at.key(), at.value());
         auto key = parse_key<typename T::key_type>(at.key());
         if (!key.has_value()) throw json_error(member.path, "the key is not valid for this map");
-        auto value = typename T::mapped_type();
+        auto value = detail::before_reading<typename T::mapped_type>();
         detail::read_json_field(member, value);
         if (!x.emplace(*std::move(key), std::move(value)).second)
             throw json_error(member.path, "repeats an earlier key");
@@ -242,7 +243,7 @@ void read_json_field(const json_input<Json>& in, T& x) {
     } else if constexpr (kinds::optional_field<T>) {
         x.reset();
         if (in.value.is_null()) return;
-        auto held = typename T::value_type();
+        auto held = detail::before_reading<typename T::value_type>();
         detail::read_json_field(in, held);
         x.emplace(std::move(held));
     } else if constexpr (kinds::variant_field<T>) {

@@ -84,6 +84,13 @@ public:
             read_json(in_->member(key, *found), field);
     }
 
+    /// Reads a key that has no default. `choices` says what its value may be.
+    template <class T>
+    void required(const char* key, T& field, const std::string& choices) {
+        if (!has(key)) throw json_error(in_->path_of(key), "missing key; expected " + choices);
+        (*this)(key, field);
+    }
+
     [[nodiscard]] bool has(const char* key) const { return in_->value.contains(key); }
 
     void reject_unknown() const {

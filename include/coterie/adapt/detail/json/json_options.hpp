@@ -23,6 +23,7 @@
 #include <coterie/retry/retry_budget.hpp>
 #include <coterie/retry/retry_state.hpp>
 #include <coterie/retry/token_bucket.hpp>
+#include <coterie/retry/when_full.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
@@ -192,17 +193,45 @@ void list_options(Fields& field, retry::keyed_rate_options& o) {
     field("protect_for", o.protect_for);
 }
 
+inline constexpr const char* when_full_choices = R"("refuse" or "evict")";
+
+template <class Json>
+void read_json(const json_input<Json>& in, retry::when_full& x) {
+    const bool refuses = in.text() == "refuse";
+    if (!refuses && in.text() != "evict") in.expected(when_full_choices);
+    x = refuses ? retry::when_full::refuse : retry::when_full::evict;
+}
+
 template <class Fields>
 void list_options(Fields& field, retry::dedup_options& o) {
     field("remember_for", o.remember_for);
     field("capacity", o.capacity);
+    field.required("when_full", o.when_full, when_full_choices);
 }
 
 template <class Fields>
 void list_options(Fields& field, retry::idempotency_options& o) {
     field("remember_for", o.remember_for);
-    field("lease", o.lease);
+    field.required("lease", o.lease, R"(a duration such as "30s", or "no_limit")");
     field("capacity", o.capacity);
+    field.required("when_full", o.when_full, when_full_choices);
+}
+
+/// Options of which `T{}` does not compile.
+template <class T>
+concept has_required_options =
+    std::same_as<T, retry::idempotency_options> || std::same_as<T, retry::dedup_options>;
+
+/// Returns the value into which JSON is read. Its required options are placeholders, which each read replaces.
+template <class T>
+T before_reading() {
+    if constexpr (std::same_as<T, retry::idempotency_options>) {
+        return {.lease = no_limit, .when_full = retry::when_full::refuse};
+    } else if constexpr (std::same_as<T, retry::dedup_options>) {
+        return {.when_full = retry::when_full::refuse};
+    } else {
+        return T();
+    }
 }
 
 template <class T>

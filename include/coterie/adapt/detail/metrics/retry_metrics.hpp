@@ -150,6 +150,8 @@ void add_retry_metrics(metric_families& all, std::string_view name,
             std::to_string(window.size()));
     all.add({"dedup", "early_evictions_total", "Ids that were evicted for lack of room."}, labels,
             std::to_string(window.early_evictions()));
+    all.add({"dedup", "refusals_total", "Events that were refused for lack of room."}, labels,
+            std::to_string(window.refusals()));
 }
 
 template <class Key, class Result, class Store>
@@ -162,6 +164,8 @@ void add_retry_metrics(metric_families& all, std::string_view name,
     all.add(
         {"idempotency", "early_evictions_total", "Requests that were evicted for lack of room."},
         labels, std::to_string(table.early_evictions()));
+    all.add({"idempotency", "refusals_total", "Requests that were refused for lack of room."},
+            labels, std::to_string(table.refusals()));
     all.add({"idempotency", "reruns_total", "Requests that ran again after their lease had ended."},
             labels, std::to_string(table.reruns()));
 }

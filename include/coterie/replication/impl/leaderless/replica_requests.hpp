@@ -23,6 +23,7 @@
 #include <coterie/replication/store_message.hpp>
 #include <coterie/replication/store_operation.hpp>
 #include <coterie/replication/value.hpp>
+#include <coterie/retry/dedup_window.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
@@ -240,7 +241,8 @@ void basic_replica<Key, Value>::on_update(const message& m,
                                           const update_request<Key, Value>& update,
                                           const address& from, steady_time now, output& out) {
     // Coordinators of 0.3.0 and earlier send updates as datagrams, which may come twice.
-    if (!updates_.insert(hash_of(identity_.secret, from, m.request), now)) return;
+    const auto verdict = updates_.insert(hash_of(identity_.secret, from, m.request), now);
+    if (verdict == retry::dedup_verdict::duplicate) return;
     ++counts_.writes;
     const auto time = clock_->stamp(now);
     // Another node's coordinator can ask another replica, whose time is confirmed.
