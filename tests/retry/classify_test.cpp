@@ -72,6 +72,25 @@ TEST_CASE("the failure of an HTTP status has the wait of Retry-After") {
     CHECK(wait_of("-1") == std::nullopt);
 }
 
+TEST_CASE("a date in Retry-After is measured from the Date of the response") {
+    using std::chrono::minutes;
+    constexpr auto wait_of = [](const char* header, const char* date) {
+        return retry::classify_http_status(429, header, wall_time(minutes(1)), date).retry_after;
+    };
+    constexpr const char* sent = "Sun, 06 Nov 1994 08:49:37 GMT";
+    static_assert(wait_of("Sun, 06 Nov 1994 08:51:37 GMT", sent) == minutes(2));
+    CHECK(wait_of("Sun, 06 Nov 1994 08:51:37 GMT", " Sun Nov  6 08:49:37 1994\r\n") == minutes(2));
+    CHECK(wait_of("Sun, 06 Nov 1994 08:49:36 GMT", sent) == minutes(0));
+    CHECK(wait_of("180", sent) == minutes(3));
+    CHECK(wait_of("", sent) == std::nullopt);
+    CHECK(wait_of("Thu, 01 Jan 1970 00:05:00 GMT", "yesterday") == minutes(4));
+
+    // These dates are beyond the range of a wall_time.
+    CHECK(wait_of("Fri, 31 Dec 9999 23:59:00 GMT", "Fri, 31 Dec 9999 23:58:00 GMT") == minutes(1));
+    CHECK(wait_of(sent, "Fri, 31 Dec 9999 23:58:00 GMT") == minutes(0));
+    CHECK(wait_of(sent, "Mon, 01 Jan 0001 00:00:00 GMT") == std::chrono::nanoseconds::max());
+}
+
 TEST_CASE("an error that can follow a sent request is ambiguous") {
     using enum std::errc;
     const auto class_of = [](std::errc e) {

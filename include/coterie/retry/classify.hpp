@@ -64,12 +64,13 @@ namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 /// Returns the failure that an HTTP status of 400 or more is.
 ///
-/// `retry_after` is the text of the header Retry-After, and is ignored if it is empty or malformed. A date in it is
-/// compared with `now`. A 409 is `permanent`. Make it `ambiguous` if your request has an Idempotency-Key, as
-/// adapt/httplib.hpp does.
+/// `retry_after` and `date` are the texts of the headers Retry-After and Date, and each is ignored if it is empty or
+/// malformed. A date in Retry-After is measured from `date`, or without one from `now`. A 409 is `permanent`. Make it
+/// `ambiguous` if your request has an Idempotency-Key, as adapt/httplib.hpp does.
 [[nodiscard]] constexpr failure classify_http_status(int status, std::string_view retry_after,
-                                                     wall_time now) noexcept {
-    const auto parsed = parse_retry_after(retry_after, now);
+                                                     wall_time now,
+                                                     std::string_view date = {}) noexcept {
+    const auto parsed = parse_retry_after(retry_after, now, date);
     const auto wait = parsed.has_value() ? std::optional(*parsed) : std::nullopt;
     switch (status) {
         case 408: return {error_class::ambiguous, wait};

@@ -40,10 +40,13 @@ template <class Duration>
 /// fraction, as in "0.25", which is rounded up to nanoseconds. The result is never negative. A number that is too large
 /// gives the longest duration.
 ///
+/// `date` is the text of the response's Date header. A date in `text` is measured from it, so that the wait does not
+/// depend on the client's clock. If `date` is empty or malformed, `now` stands in.
+///
 /// Errors: invalid_character; wrong_length if the text is cut off; out_of_range for a day or a time that does not
 /// exist. Complexity: linear in the text.
 [[nodiscard]] constexpr expected<std::chrono::nanoseconds, parse_error> parse_retry_after(
-    std::string_view text, wall_time now) noexcept;
+    std::string_view text, wall_time now, std::string_view date = {}) noexcept;
 
 /// Reads a date of HTTP, such as "Sun, 06 Nov 1994 08:49:37 GMT".
 ///
@@ -225,6 +228,13 @@ constexpr expected<std::chrono::sys_seconds, parse_error> http_date_reader::read
     return result;
 }
 
+constexpr std::string_view without_blanks(std::string_view text) noexcept {
+    constexpr std::string_view blank = " \t\r\n\f\v";
+    const std::size_t first = text.find_first_not_of(blank);
+    if (first == std::string_view::npos) return {};
+    return text.substr(first, text.find_last_not_of(blank) - first + 1);
+}
+
 }  // namespace detail
 
 template <class Duration>
@@ -244,18 +254,20 @@ constexpr std::chrono::nanoseconds retry_after_at(std::chrono::sys_time<Duration
 }
 
 constexpr expected<std::chrono::nanoseconds, parse_error> parse_retry_after(
-    std::string_view text, wall_time now) noexcept {
-    constexpr std::string_view blank = " \t\r\n\f\v";
-    const std::size_t first = text.find_first_not_of(blank);
-    if (first == std::string_view::npos) {
-        return unexpected(parse_error{parse_errc::wrong_length, text.size()});
-    }
-    const std::string_view value = text.substr(first, text.find_last_not_of(blank) - first + 1);
+    std::string_view text, wall_time now, std::string_view date) noexcept {
+    const std::string_view value = detail::without_blanks(text);
+    if (value.empty()) return unexpected(parse_error{parse_errc::wrong_length, text.size()});
+    const auto first = static_cast<std::size_t>(value.data() - text.data());
     if ((value.front() < '0' || value.front() > '9') && value.front() != '.') {
-        auto date = parse_http_date(value, now);
-        if (date) return retry_after_at(*date, now);
-        date.error().position += first;
-        return unexpected(date.error());
+        auto until = parse_http_date(value, now);
+        if (!until) {
+            until.error().position += first;
+            return unexpected(until.error());
+        }
+        const auto sent = parse_http_date(detail::without_blanks(date), now);
+        if (!sent) return retry_after_at(*until, now);
+        // The server's date may not fit a wall_time, so both dates move until it is the epoch.
+        return retry_after_at(*until - sent->time_since_epoch(), wall_time());
     }
     constexpr auto most_seconds =
         std::chrono::duration_cast<std::chrono::seconds>(std::chrono::nanoseconds::max()).count();
