@@ -34,19 +34,25 @@ coterie_add_library_test(grpc greeter_proto)
 coterie_add_library_test(httplib)
 coterie_add_library_test(pqxx)
 coterie_add_library_test(protobuf values_proto)
+if(TARGET libraries_httplib_tests)
+    target_link_libraries(libraries_httplib_tests PRIVATE ${CMAKE_DL_LIBS})
+endif()
 if(TARGET libraries_abseil_tests)
     target_link_libraries(libraries_abseil_tests PRIVATE absl::flat_hash_map absl::flat_hash_set)
 endif()
 
-if(TARGET coterie::protobuf)
-    set(folders $<TARGET_PROPERTY:protobuf::libprotobuf,INTERFACE_INCLUDE_DIRECTORIES>)
+coterie_find_missing(missing coterie::httplib coterie::protobuf)
+if(NOT missing)
+    set(folders $<TARGET_PROPERTY:protobuf::libprotobuf,INTERFACE_INCLUDE_DIRECTORIES>
+                $<TARGET_PROPERTY:${coterie_httplib},INTERFACE_INCLUDE_DIRECTORIES>
+    )
     coterie_add_test(
         libraries.diagnostics libraries ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tools/diagnostics.py
         --compiler ${CMAKE_CXX_COMPILER} --folder ${CMAKE_CURRENT_SOURCE_DIR}/libraries/diagnostics
         -- -std=c++${CMAKE_CXX_STANDARD} "-I$<JOIN:${folders},$<SEMICOLON>-I>" COMMAND_EXPAND_LISTS
     )
 else()
-    coterie_skip_library_test(libraries diagnostics coterie::protobuf)
+    coterie_skip_library_test(libraries diagnostics "${missing}")
 endif()
 
 if(TARGET quickstart_grpc_retry)

@@ -250,7 +250,8 @@ def check_version():
 
 def check_duration_options(names):
     """Yields each duration in a struct with find_bad() that no test gives no_limit."""
-    tests = "".join(path.read_text() for path in (headers.ROOT / "tests/adapt").glob("*_test.cpp"))
+    tests = "".join(path.read_text() for folder in ("adapt", "libraries")
+                    for path in (headers.ROOT / "tests" / folder).glob("*_test.cpp"))
     listed = set(re.findall(r"CHECK_(?:NO_LIMIT|FINITE)\(\s*(\w+),\s*(?:\w+::)*(\w+)", tests))
     duration = r"(?:std::optional<)?(?:std::chrono::)?(?:\w*seconds|minutes|hours|days|duration<.*>)>?"
     for header in names:

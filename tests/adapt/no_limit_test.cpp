@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 //
-// Lists the duration options of all modules. Those that need Asio, SQLite or ZooKeeper are in the options test of that
-// adapter. The options test of each module shows what no_limit does there.
+// Lists the duration options of all modules. Those that need Asio, cpp-httplib, SQLite or ZooKeeper are in the tests of
+// that adapter. The options test of each module shows what no_limit does there.
 #include <chrono>
 #include <optional>
 
