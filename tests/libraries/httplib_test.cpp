@@ -241,11 +241,11 @@ TEST_CASE("a POST is not repeated for an error behind its redirect") {
     }
     SECTION("the target is down") {
         target.stop();
-        CHECK(s.call("POST").error() == httplib::Error::Connection);
+        CHECK(s.call("POST").error() == httplib::Error::Read);
     }
     SECTION("the target of a PUT is down") {
         target.stop();
-        CHECK(s.call("PUT", {.max_attempts = 1}).error() == httplib::Error::Connection);
+        CHECK(s.call("PUT", {.max_attempts = 1}).error() == httplib::Error::Read);
     }
     CHECK(s.requests == 1);
     CHECK(s.report.may_be_done);
@@ -678,6 +678,36 @@ TEST_CASE("a 409 that is marked as a replay or as final ends the call") {
     CHECK(s.call("POST", {.is_idempotent = true})->status == 409);
     CHECK(s.requests == (is_final ? 1 : 4));
     CHECK(s.report.may_be_done == !is_final);
+}
+
+TEST_CASE("a final error behind a redirect ends the call, whose first request may be done") {
+    scripted_site target(responding(404));
+    scripted_site s([&](const httplib::Request&, httplib::Response& out) {
+        out.set_redirect(url_of(target.port) + "/receipt", 303);
+    });
+    s.client->set_follow_location(true);
+    CHECK(s.call(GENERATE("POST", "PUT"), {.is_idempotent = true})->status == 404);
+    CHECK(s.requests == 1);
+    CHECK(s.report.may_be_done);
+}
+
+TEST_CASE("a replay of a final error tells the outcome of the earlier attempts too") {
+    const auto [first, replayed, is_marked, may_be_done] = GENERATE(table<int, int, bool, bool>({
+        {409, 409, true, false},
+        {504, 402, true, false},
+        {504, 402, false, true},
+        {500, 500, true, true},
+    }));
+    const std::pair statuses{first, replayed};
+    const httplib::Headers mark{{"Idempotent-Replayed", is_marked ? "true" : "false"}};
+    scripted_site s([&](const httplib::Request&, httplib::Response& out) {
+        out.status = s.requests == 1 ? statuses.first : statuses.second;
+        if (s.requests > 1) out.headers = mark;
+    });
+    s.client->set_default_headers({{"Idempotency-Key", "order-17"}});
+    CHECK(s.call("POST", {.max_attempts = 2, .is_idempotent = true})->status == replayed);
+    CHECK(s.requests == 2);
+    CHECK(s.report.may_be_done == may_be_done);
 }
 
 TEST_CASE("one class for all errors does not hide that a request may be done") {

@@ -73,6 +73,7 @@ struct call_report {
     std::optional<stop_reason> reason = std::nullopt;
     /// Whether a failed attempt may have taken effect: it was `ambiguous` or cancelled, or an unlisted exception ended it.
     /// One class for all errors decides only what is retried, so an error code such as `timed_out` still counts here.
+    /// It is false again once an HTTP server has replayed its final error for the call's idempotency key.
     bool may_be_done = false;
     /// How long the server asked to wait after the last failed attempt; see `failure`.
     std::optional<std::chrono::nanoseconds> retry_after = std::nullopt;

@@ -154,7 +154,7 @@ public:
 
     /// Returns whether a failed attempt may have taken effect; see `call_report::may_be_done`.
     [[nodiscard]] constexpr bool may_be_done() const noexcept {
-        return may_be_done_ || retries_.may_be_done();
+        return !knows_outcome_ && (may_be_done_ || retries_.may_be_done());
     }
 
 private:
@@ -179,6 +179,7 @@ private:
     constexpr void admit() noexcept {
         count_exceptions();
         is_in_flight_ = true;
+        knows_outcome_ = false;
     }
 
     [[nodiscard]] bool has_thrown() const noexcept {
@@ -267,7 +268,8 @@ private:
     int exceptions_before_ = 0;  // in flight when the last attempt began
     bool is_in_flight_ = false;
     bool has_succeeded_ = false;
-    bool may_be_done_ = false;  // by an attempt whose class does not show it
+    bool may_be_done_ = false;    // by an attempt whose class does not show it
+    bool knows_outcome_ = false;  // from the last attempt, for all of them
 };
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::retry

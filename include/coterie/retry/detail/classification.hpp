@@ -17,6 +17,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::retry::detail {
 struct protocol_call {
     static constexpr bool is_idempotent() noexcept { return false; }
     static constexpr bool may_be_done() noexcept { return false; }
+    static constexpr bool is_replay() noexcept { return false; }
 };
 
 /// Stands for a `classify` that was not given.
@@ -28,6 +29,8 @@ struct classified_error {
     /// What the error tells of its attempt. It differs from `chosen` if the caller gave one class for all errors, which
     /// says what to retry and cannot know what became of an attempt.
     error_class shown = chosen.what;
+    /// Whether this is the stored answer to all attempts of the call, so that no outcome is unknown any more.
+    bool is_outcome_of_call = false;
 };
 
 /// Returns the class of an error by `classify`. `own` is the failure that the library sees in it, if it sees one.
@@ -90,7 +93,11 @@ classified_error classify_returned(Classify& classify, Operation& operation, con
                   "retry::error_class::transient if the operation may run twice");
     classified_error result = detail::classify_with(classify, error, own);
     if constexpr (std::derived_from<Operation, protocol_call>) {
-        if (operation.may_be_done()) result.chosen.what = result.shown = error_class::ambiguous;
+        if (operation.may_be_done()) {
+            result.shown = error_class::ambiguous;
+            if (is_retryable(result.chosen.what)) result.chosen.what = error_class::ambiguous;
+        }
+        result.is_outcome_of_call = operation.is_replay() && result.shown == error_class::permanent;
     }
     return result;
 }

@@ -100,10 +100,11 @@ public:
 
 private:
     std::optional<steady_time> on_error(const auto& error, auto& operation, auto& classify) {
-        const auto [chosen, shown] =
+        const auto [chosen, shown, is_outcome_of_call] =
             detail::classify_returned(classify, operation, error, state_.env_);
         last_shown_ = shown;
         if (has_unknown_outcome(shown)) state_.may_be_done_ = true;
+        state_.knows_outcome_ = is_outcome_of_call;
         const auto next = state_.on_error(error, chosen);
         return next.has_value() ? std::optional(*next) : std::nullopt;
     }

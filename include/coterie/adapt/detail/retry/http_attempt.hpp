@@ -23,7 +23,6 @@
 #include <coterie/core/detail/platform.hpp>
 #include <coterie/core/detail/scope_exit.hpp>
 #include <coterie/retry/attempt.hpp>
-#include <coterie/retry/classify.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
@@ -117,7 +116,9 @@ inline void http_attempt::on_socket(socket_t socket) {
 }
 
 inline httplib::Error http_attempt::error_without_response(httplib::Error reported) const {
-    if (has_tried_to_resend_) return httplib::Error::Read;
+    // The error of a second connect would say that nothing was sent.
+    if (has_tried_to_resend_ || (has_follow_up_ && is_connection_failure(reported)))
+        return httplib::Error::Read;
     // Only the time limit cancels a request, and it may have caused the failure of a connect.
     const bool is_timeout =
         reported == httplib::Error::Canceled || (is_late() && is_connection_failure(reported));
@@ -140,8 +141,7 @@ httplib::Result http_attempt::send(httplib_settings& client, const auto& options
         limit_.reset();
         sender.set_socket_options(nullptr);
     });
-    if (end_ && (!stop_may_resend || retry::is_idempotent_method(request_.method)))
-        limit_.emplace(sender, *end_);
+    if (end_) limit_.emplace(sender, *end_);
 
     auto error = httplib::Error::Success;
     const bool has_response = sender.send(request_, *response_, error);

@@ -2,8 +2,7 @@
 #pragma once
 
 // Reaches the sockets of cpp-httplib where its stop() does not: while it connects, during a TLS handshake, and after a
-// redirect to another host. The library shows each new socket to the function of set_socket_options. Windows cannot
-// copy or replace a socket in this way, so there these functions do nothing.
+// redirect to another host. The library shows each new socket to the function of set_socket_options.
 
 #include <httplib.h>
 
@@ -11,8 +10,8 @@
 
 #ifndef _WIN32
 #include <fcntl.h>
+#include <netinet/in.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 #include <mutex>
 #include <vector>
@@ -22,18 +21,26 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
-#ifndef _WIN32
-
-inline constexpr bool can_refuse_socket = true;
-
 /// Makes the connect() of a new socket fail at once. The library has no other way to refuse one, and still closes it.
 inline void refuse_socket(socket_t socket) noexcept {
-    // A local socket takes no address of the internet.
-    const descriptor local(::socket(AF_UNIX, SOCK_DGRAM, 0));
-    if (local.is_open() && uninterrupted([&] { return ::dup2(local.get(), socket); }) >= 0) return;
-    // This needs no free descriptor, and on Linux it fails each later write.
+    // No system connects a socket that listens. It has one of these two families.
+    sockaddr_in v4{};
+    v4.sin_family = AF_INET;
+    v4.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    sockaddr_in6 v6{};
+    v6.sin6_family = AF_INET6;
+    v6.sin6_addr.s6_addr[15] = 1;
+    const auto binds = [socket](const auto& loopback) {
+        return ::bind(socket, reinterpret_cast<const sockaddr*>(&loopback), sizeof loopback) == 0;
+    };
+    if ((binds(v4) || binds(v6)) && ::listen(socket, 0) == 0) return;
+#ifndef _WIN32
+    // The program's own options may have bound the socket. On Linux, this fails each later write.
     ::shutdown(socket, SHUT_RDWR);
+#endif
 }
+
+#ifndef _WIN32
 
 /// The sockets of one attempt. Thread safety: any number of threads.
 class http_sockets {
@@ -57,10 +64,7 @@ private:
 
 #else
 
-inline constexpr bool can_refuse_socket = false;
-
-inline void refuse_socket(socket_t) noexcept {}
-
+// Windows cannot copy a socket in this way.
 struct http_sockets {
     void add(socket_t) {}
     void shut_down() {}

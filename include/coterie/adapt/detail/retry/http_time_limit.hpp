@@ -19,16 +19,6 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
-/// Whether stop() can make a client send its request twice.
-///
-/// cpp-httplib sends a request again if the peer seems to have closed its TLS connection just after the write. With
-/// OpenSSL that takes the peer's close_notify. The other libraries also take a local shutdown for it.
-#if defined(CPPHTTPLIB_MBEDTLS_SUPPORT) || defined(CPPHTTPLIB_WOLFSSL_SUPPORT)
-inline constexpr bool stop_may_resend = !can_refuse_socket;
-#else
-inline constexpr bool stop_may_resend = false;
-#endif
-
 /// While it lives, it stops the request of a client at a given time, from a thread of its own.
 class http_time_limit {
 public:

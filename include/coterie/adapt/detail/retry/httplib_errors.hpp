@@ -66,11 +66,16 @@ inline retry::failure failure_of_httplib_error(httplib::Error error) noexcept {
     return retry::error_class::ambiguous;
 }
 
+/// Whether the response is the one that the server has stored for the request's key.
+inline bool is_replayed(const httplib::Result& result) {
+    return result && result.has_request_header("Idempotency-Key") &&
+           result->get_header_value("Idempotent-Replayed") == "true";
+}
+
 /// Whether a 409 may say that the first request with the same key is still in progress.
 inline bool may_be_in_progress(const httplib::Result& result) {
     return result->status == 409 && result.has_request_header("Idempotency-Key") &&
-           result->get_header_value("Idempotent-Replayed") != "true" &&
-           result->get_header_value("Stripe-Should-Retry") != "false";
+           !is_replayed(result) && result->get_header_value("Stripe-Should-Retry") != "false";
 }
 
 /// Returns the failure of a request with a response.
