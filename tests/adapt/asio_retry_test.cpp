@@ -4,6 +4,7 @@
 #include <expected>
 #include <memory>
 #include <stdexcept>
+#include <stop_token>
 #include <string>
 #include <utility>
 #include <vector>
@@ -18,6 +19,7 @@
 #include <boost/asio/cancellation_type.hpp>
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/io_context.hpp>
+#include <boost/asio/post.hpp>
 #include <boost/asio/redirect_error.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <boost/asio/this_coro.hpp>
@@ -30,6 +32,7 @@
 #include <asio/cancellation_type.hpp>
 #include <asio/co_spawn.hpp>  // IWYU pragma: keep
 #include <asio/io_context.hpp>
+#include <asio/post.hpp>
 #include <asio/redirect_error.hpp>
 #include <asio/steady_timer.hpp>
 #include <asio/this_coro.hpp>
@@ -39,6 +42,7 @@
 #endif
 
 #include <coterie/adapt/detail/asio/library.hpp>
+#include <coterie/adapt/stop_token.hpp>
 #include <coterie/core/any_environment.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/test_environment.hpp>
@@ -497,6 +501,20 @@ TEST_CASE("a coroutine that was cancelled before makes no attempt") {
     };
     CHECK(s.cancel(task()) == "aborted");
     CHECK(s.log.events.empty());
+}
+
+TEST_CASE("after a request to stop in its backoff, a coroutine makes no further attempt") {
+    service s;
+    std::stop_source source;
+    const auto fail = [&]() -> net::awaitable<void> {
+        net::post(s.io, [&] { source.request_stop(); });
+        throw std::runtime_error("down");
+        co_return;
+    };
+    CHECK(s.run(adapt::async_retry_on<std::exception>(
+              adapt::stop_token_environment(source.get_token()), quick, fail,
+              error_class::transient, s.options)) == "down");
+    CHECK(s.log.events == strings{"down", "cancelled"});
 }
 
 TEST_CASE("an any_environment backs off on a timer, unless it holds a test's time") {

@@ -72,7 +72,6 @@
 #include <coterie/replication/store_event.hpp>
 #include <coterie/replication/value.hpp>
 #include <coterie/retry/error.hpp>
-#include <coterie/retry/gate.hpp>
 #include <coterie/retry/sequence_window.hpp>
 
 #include "support/catch.hpp"

@@ -18,7 +18,9 @@
 #include <coterie/core/any_environment.hpp>
 #include <coterie/core/sleeper.hpp>
 #include <coterie/core/test_environment.hpp>
+#include <coterie/retry/retry_async.hpp>
 
+#include "retry/tasks.hpp"
 #include "support/catch.hpp"
 
 using namespace std::chrono_literals;
@@ -175,4 +177,25 @@ TEST_CASE("a stop token ends a call in the time of a test, also within an any_en
     CHECK(coterie::adapt::with_retry(env, hourly, connect) == std::errc::connection_refused);
     CHECK(held.elapsed() == 2h);
     CHECK(env.wall_now() == held.wall_now());
+}
+
+TEST_CASE("after a request to stop, a coroutine on the machine makes no further attempt") {
+    namespace retry = coterie::retry;
+    using coterie::test::task;
+    const bool is_in_backoff = GENERATE(false, true);
+    std::stop_source source;
+    const coterie::any_environment env = coterie::adapt::stop_token_environment(source.get_token());
+    const auto connect = [&]() -> task<std::errc> {
+        if (!is_in_backoff) source.request_stop();
+        co_return std::errc::connection_refused;
+    };
+    coterie::test::event_loop loop;
+    retry::call_report report;
+    const auto call = retry::retry_async<task, std::errc>(retry::timer_environment{loop, env}, {},
+                                                          connect, {.report = &report});
+    source.request_stop();
+    CHECK(loop.run_one() == is_in_backoff);
+    REQUIRE(call.is_done());
+    CHECK(report.attempts == 1);
+    CHECK(report.reason == retry::stop_reason::cancelled);
 }

@@ -49,7 +49,6 @@
 #include <coterie/crdt/or_set.hpp>
 #include <coterie/crdt/rw_set.hpp>
 #include <coterie/id/ulid.hpp>
-#include <coterie/retry/gate_outcome.hpp>
 #include <coterie/sim/detail/message_text.hpp>
 
 namespace crdt = coterie::crdt;

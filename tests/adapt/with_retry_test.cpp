@@ -7,9 +7,11 @@
 #include <future>
 #include <limits>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <stdexcept>
 #include <system_error>
+#include <utility>
 
 #include <coterie/adapt/retry_on.hpp>
 #include <coterie/core/clock.hpp>
@@ -37,7 +39,20 @@ std::error_code refused_twice(retry::attempt a) {
     return a.number < 3 ? std::make_error_code(std::errc::connection_refused) : std::error_code();
 }
 
+/// A result that owns a connection of a pool.
+struct query_result {
+    std::errc error;
+    std::unique_lock<std::mutex> connection;
+};
+
 }  // namespace
+
+template <>
+struct coterie::retry::result_traits<query_result> {
+    static bool is_ok(const query_result& result) { return result.error == std::errc(); }
+    static const std::errc& error(const query_result& result) { return result.error; }
+    static void release(query_result& result) { result.connection = {}; }
+};
 
 TEST_CASE("with_retry returns the operation's own result, on the real clock by default") {
     const retry::retry_policy<> policy{.backoff = {.cap = std::chrono::microseconds(10)}};
@@ -100,6 +115,18 @@ TEST_CASE("a call keeps no failed result during an attempt but the first ambiguo
     CHECK(adapt::with_retry(test_environment(1), {.max_attempts = 5, .is_idempotent = true}, fail,
                             [](const held& error) { return *error; })
               .error() == unknown);
+}
+
+TEST_CASE("the result that a call keeps has given its connection back") {
+    std::mutex pool;
+    const auto query = [&](retry::attempt a) -> query_result {
+        std::unique_lock connection(pool, std::try_to_lock);
+        REQUIRE(connection.owns_lock());
+        return {a.number == 1 ? std::errc::timed_out : std::errc::connection_refused,
+                std::move(connection)};
+    };
+    CHECK(adapt::with_retry(test_environment(1), {.is_idempotent = true}, query).error ==
+          std::errc::timed_out);
 }
 
 TEST_CASE("a trait adds a result, and the server's wish outlasts another class") {

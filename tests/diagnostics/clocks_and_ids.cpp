@@ -6,8 +6,6 @@
 #include <coterie/core/entropy.hpp>
 #include <coterie/core/filtered_clock.hpp>
 #include <coterie/core/high_water_mark.hpp>
-#include <coterie/core/random.hpp>
-#include <coterie/core/sleeper.hpp>
 #include <coterie/core/test_environment.hpp>
 #include <coterie/id/layouts.hpp>
 #include <coterie/id/lease.hpp>

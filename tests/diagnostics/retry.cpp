@@ -9,6 +9,7 @@
 #include <coterie/core/expected.hpp>
 #if COTERIE_MUST_FAIL
 #include <exception>
+#include <memory>
 #include <stdexcept>
 
 #include <coterie/core/test_environment.hpp>
@@ -33,8 +34,8 @@ void optional_result(const retry::retry_policy<>& policy) {
     adapt::retry_on<error>(policy, look_up);
 }
 
-void report_alone(const retry::retry_policy<>& policy, retry::call_report& report) {
-    (void)adapt::with_retry(policy, fetch, transient, {.report = &report});
+expected<int, int> report_alone(const retry::retry_policy<>& policy, retry::call_report& report) {
+    return adapt::with_retry(policy, fetch, transient, {.report = &report});
 }
 
 #if COTERIE_MUST_FAIL
@@ -71,6 +72,17 @@ void invented_errors(const retry::retry_policy<>& policy, const test_environment
     (void)gates.start(policy, options);  // error: its options can have none
 }
 
+struct owning_result { std::unique_ptr<int> connection; };
+template <>
+struct coterie::retry::result_traits<owning_result> {
+    static bool is_ok(const owning_result&);
+};
+owning_result query();
+
+void kept_connection(const retry::retry_policy<>& policy) {
+    (void)adapt::with_retry(policy, query, transient);  // error: Define retry::result_traits<Result>::release
+}
+
 std::optional<std::error_code> error_if_any();
 
 void blocked_node(const retry::retry_policy<>& policy, sim::node& self) {
@@ -80,6 +92,7 @@ void blocked_node(const retry::retry_policy<>& policy, sim::node& self) {
 void unknown_errors(const retry::retry_policy<>& policy) {
     (void)adapt::with_retry(policy, fetch);  // error: which errors of this type are safe to retry
     (void)adapt::with_retry(policy, [] { return 0; });  // error: does not know this result
+    adapt::with_retry(policy, post);  // error: use retry_on
     (void)adapt::with_retry(policy, error_if_any);  // error: does not know this result
 }
 #endif

@@ -705,7 +705,7 @@ TEST_CASE("a replay of a final error tells the outcome of the earlier attempts t
         if (s.requests > 1) out.headers = mark;
     });
     s.client->set_default_headers({{"Idempotency-Key", "order-17"}});
-    CHECK(s.call("POST", {.max_attempts = 2, .is_idempotent = true})->status == replayed);
+    CHECK(s.call("POST", {.is_idempotent = true})->status == replayed);
     CHECK(s.requests == 2);
     CHECK(s.report.may_be_done == may_be_done);
 }

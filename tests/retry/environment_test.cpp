@@ -47,7 +47,7 @@ void fail_each_attempt(auto call, const auto& env) {
 TEMPLATE_TEST_CASE("each form of a call meets its deadline in the time of an environment", "",
                    test_environment, any_environment) {
     const test_environment held(1);
-    const TestType env = held;
+    const TestType& env = held;
     test::event_loop loop;
     retry::call_report report;
     const retry::retry_options<> options{.until = retry::deadline::in(hours(30), env.now()),

@@ -8,6 +8,8 @@
 #include <vector>
 
 #include <coterie/adapt/with_retry.hpp>
+#include <coterie/core/clock.hpp>
+#include <coterie/core/random.hpp>
 #include <coterie/core/test_environment.hpp>
 #include <coterie/retry/backoff.hpp>
 #include <coterie/retry/error.hpp>

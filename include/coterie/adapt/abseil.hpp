@@ -41,6 +41,7 @@ template <class T>
 struct coterie::retry::result_traits<absl::StatusOr<T>> {
     static bool is_ok(const absl::StatusOr<T>& result) { return result.ok(); }
     static const absl::Status& error(const absl::StatusOr<T>& result) { return result.status(); }
+    static void release(absl::StatusOr<T>&) noexcept {}
     static absl::StatusOr<T> refused(gate_kind by) {
         return result_traits<absl::Status>::refused(by);
     }

@@ -55,6 +55,7 @@
 #include <coterie/core/system_environment.hpp>
 #include <coterie/retry/attempt.hpp>
 #include <coterie/retry/detail/retried_call.hpp>
+#include <coterie/retry/result_traits.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
@@ -137,7 +138,7 @@ template <environment Environment, retry::backoff_policy Backoff = retry::expone
             thrown = std::current_exception();
         }
         // After a cancellation, an error or an exception only repeats that the attempt was cancelled.
-        if (!result || !call.is_ok(*result))
+        if (!result || !retry::result_traits<result_type>::is_ok(*result))
             detail::end_if_cancelled(call, co_await asio::this_coro::cancellation_state);
         if (!result) std::rethrow_exception(thrown);
 
@@ -145,7 +146,7 @@ template <environment Environment, retry::backoff_policy Backoff = retry::expone
         if (!next) break;
         const std::optional<bool> is_time = retry::detail::skip_to(env, *next);
         if (!is_time) co_await detail::back_off(*next - env.now());
-        if (is_time == false) call.cancel();
+        if (is_time == false || retry::detail::is_stopped(env)) call.cancel();
         // The cancellation may have come after the timer had expired.
         detail::end_if_cancelled(call, co_await asio::this_coro::cancellation_state);
     }

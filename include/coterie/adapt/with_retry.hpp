@@ -75,17 +75,22 @@ template <environment Environment, retry::backoff_policy Backoff = retry::expone
                   "A simulated node cannot block, and neither can a host. Retry by pipeline::start "
                   "and a timer, or include adapt/sim_retry.hpp and write "
                   "co_await adapt::with_retry(self, policy, operation)");
-    const auto& applied = detail::policy_for(policy, operation);
-    auto call = retry::detail::begin_call<detail::attempt_result<Operation>>(env, applied, options);
-    while (call.begin_attempt()) {
-        const auto next = call.end_attempt(retry::detail::start_attempt(operation, call.current()),
-                                           operation, classify);
-        if (!next) break;
-        if constexpr (waiting_environment<Environment>) {
+    using result = detail::attempt_result<Operation>;
+    if constexpr (retry::detail::known_result<result> && waiting_environment<Environment>) {
+        const auto& applied = detail::policy_for(policy, operation);
+        auto call = retry::detail::begin_call<result>(env, applied, options);
+        while (call.begin_attempt()) {
+            const auto next = call.end_attempt(
+                retry::detail::start_attempt(operation, call.current()), operation, classify);
+            if (!next) break;
             if (!env.sleep_until(*next)) call.cancel();
         }
+        return call.take_result();
+    } else {
+        // The compiler then reports only the error with the advice.
+        [[maybe_unused]] const retry::detail::require_known<result> known{};
+        return retry::detail::start_attempt(operation, {});
     }
-    return call.take_result();
 }
 
 /// Does the same with the error classes of retry::result_traits.

@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <system_error>
+#include <utility>
 
 #include <coterie/core/expected.hpp>
 #include <coterie/retry/attempt.hpp>  // IWYU pragma: export
@@ -26,8 +27,8 @@ namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 /// Only a call with retry_options can be refused, and so needs `refused`. The error type of an `expected` needs no `is_ok`.
 /// If a result wraps its error, `error(result)` returns a reference to that, whose type then has the `classify`.
 ///
-/// A call keeps its first `ambiguous` result while it retries. So let a failed result hold nothing that the next attempt
-/// needs, such as a connection of a pool.
+/// A call keeps its first `ambiguous` result while it retries. Before that it calls `void release(Result&)`, which gives back
+/// what the next attempt needs, such as a connection of a pool. A result that can be copied may omit this function.
 template <class Result>
 struct result_traits {};
 
@@ -36,10 +37,13 @@ struct result_traits {};
 namespace detail {
 
 template <class Result>
-concept known_result = requires(const Result& r) { result_traits<Result>::is_ok(r); };
+concept known_result = requires { result_traits<Result>::is_ok(std::declval<const Result&>()); };
 
 template <class Result>
 concept refusable = requires { result_traits<Result>::refused(refused_by_deadline); };
+
+template <class Result>
+concept releasable = requires(Result& r) { result_traits<Result>::release(r); };
 
 template <class Error>
 concept classified = requires(const Error& e) { result_traits<Error>::classify(e); };
@@ -80,12 +84,16 @@ struct result_traits<std::optional<T>> {
     static bool is_ok(const std::optional<T>& r) noexcept { return r.has_value(); }
     static failure classify(const std::optional<T>&) noexcept { return error_class::ambiguous; }
     static std::optional<T> refused(gate_kind) noexcept { return std::nullopt; }
+    static void release(std::optional<T>&) noexcept {}
 };
 
 template <class T, class E>
 struct result_traits<expected<T, E>> {
     static bool is_ok(const expected<T, E>& r) noexcept { return r.has_value(); }
     static const E& error(const expected<T, E>& r) noexcept { return r.error(); }
+    static void release([[maybe_unused]] expected<T, E>& r) {
+        if constexpr (detail::releasable<E>) result_traits<E>::release(r.error());
+    }
     [[nodiscard]] static expected<T, E> refused(gate_kind by)
         requires detail::refusable<E>
     {

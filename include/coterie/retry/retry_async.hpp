@@ -45,11 +45,11 @@ timer_environment(Timer&, Environment) -> timer_environment<Timer, Environment>;
 namespace detail {
 
 template <class Timer, class Environment>
-const Environment& without_timer(const timer_environment<Timer, Environment>& timed) {
+Environment without_timer(const timer_environment<Timer, Environment>& timed) {
     return timed.env;
 }
 template <environment Environment>
-const Environment& without_timer(const Environment& env) {
+Environment without_timer(const Environment& env) {
     static_assert(coterie::detail::manual<Environment> && waiting_environment<Environment>,
                   "Only a test_environment waits without blocking the event loop. Pass "
                   "retry::timer_environment{timer, env}");
@@ -79,16 +79,17 @@ template <template <class...> class Task, class Result, detail::coroutine_enviro
 [[nodiscard]] Task<Result> retry_async(Environment env, retry_policy<Backoff> policy,
                                        Operation operation, Classify classify,
                                        Options options = Options()) {
-    auto call = detail::begin_call<Result>(detail::without_timer(env), policy, options);
+    const auto here = detail::without_timer(env);
+    auto call = detail::begin_call<Result>(here, policy, options);
     while (call.begin_attempt()) {
         Result result = co_await detail::start_attempt(operation, call.current());
         const auto next = call.end_attempt(std::move(result), operation, classify);
         if (!next) break;
-        std::optional<bool> is_time = detail::skip_to(detail::without_timer(env), *next);
+        std::optional<bool> is_time = detail::skip_to(here, *next);
         if constexpr (!environment<Environment>) {
             if (!is_time) is_time = co_await env.timer.sleep_until(*next);
         }
-        if (is_time != true) call.cancel();
+        if (is_time != true || detail::is_stopped(here)) call.cancel();
     }
     co_return call.take_result();
 }

@@ -38,15 +38,15 @@ template <class Backoff>
 using optional_backoff = std::conditional_t<is_library_backoff<Backoff> && std::regular<Backoff>,
                                             Backoff, std::optional<Backoff>>;
 
-/// Returns the backoff that applies after a `throttled` failure.
-template <class Backoff>
-constexpr const Backoff& throttled_or(const Backoff& throttled, const Backoff& backoff) {
-    return throttled == Backoff{} ? backoff : throttled;
-}
-template <class Backoff>
-constexpr const Backoff& throttled_or(const std::optional<Backoff>& throttled,
-                                      const Backoff& backoff) {
-    return throttled ? *throttled : backoff;
+/// Returns the backoff of a policy that applies after a `throttled` failure.
+template <class Policy>
+constexpr const auto& throttled_backoff(const Policy& policy) {
+    using backoff = decltype(policy.backoff);
+    if constexpr (std::same_as<decltype(policy.throttled), backoff>) {
+        return policy.throttled == backoff{} ? policy.backoff : policy.throttled;
+    } else {
+        return policy.throttled ? *policy.throttled : policy.backoff;
+    }
 }
 
 }  // namespace detail
@@ -77,7 +77,7 @@ struct retry_policy {
     /// This jitter uses at most half of the time that is left before the deadline.
     double retry_after_spread = 0.2;
     /// The time for all attempts and waits. If the call also has a deadline, the earlier end applies. With
-    /// `unlimited_attempts`, one wait is shortened so that an attempt starts a second and `min_attempt_time` before the end.
+    /// `unlimited_attempts`, one wait is shortened so that an attempt still has a second and `min_attempt_time`.
     std::chrono::nanoseconds total_time = no_limit;
     /// The most time that an attempt is given as its `remaining`, so that one which hangs leaves time for a retry.
     std::chrono::nanoseconds attempt_timeout = no_limit;
@@ -100,7 +100,7 @@ struct retry_policy {
         if (max_attempts > 1) {
             if (const char* const bad = detail::find_bad_in(backoff)) return bad;
             if (const char* const bad_throttled =
-                    detail::find_bad_in(detail::throttled_or(throttled, backoff))) {
+                    detail::find_bad_in(detail::throttled_backoff(*this))) {
                 COTERIE_DETAIL_REFUSE_OVERFLOW_IN(throttled, bad_throttled);
                 return "throttled: expected a valid backoff, with times up to coterie::no_limit; "
                        "its find_bad() names the field";

@@ -286,9 +286,7 @@ retry_state<Backoff, Budget, Observer>::next_delay(
     steady_time now, error_class e, std::optional<std::chrono::nanoseconds> retry_after,
     G& random) {
     const bool is_throttled = e == error_class::throttled;
-    const Backoff& backoff = is_throttled
-                                 ? detail::throttled_or(policy_->throttled, policy_->backoff)
-                                 : policy_->backoff;
+    const Backoff& backoff = is_throttled ? detail::throttled_backoff(*policy_) : policy_->backoff;
     const auto drawn = backoff.next(backoff_, random);
     // A server that has asked for a pause gets all of it.
     if (!retry_after) return is_throttled ? drawn : shortened(now, drawn, random);

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include <coterie/adapt/protobuf.hpp>
+#include <coterie/core/clock.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/crdt/g_set.hpp>
 #include <coterie/crdt/lww_map.hpp>

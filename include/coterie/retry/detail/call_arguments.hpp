@@ -18,15 +18,22 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::retry::detail {
 
+/// Returns whether the environment cancels its waits, as it does after a stop token's request. It does not block.
+template <class Environment>
+[[nodiscard]] bool is_stopped([[maybe_unused]] const Environment& env) {
+    if constexpr (waiting_environment<Environment>) return !env.sleep_until(env.now());
+    return false;
+}
+
 /// Advances a simulated time in place of a coroutine's wait.
 ///
 /// Returns: whether `t` has come, or nothing if the coroutine must await its timer.
 template <class Environment>
-[[nodiscard]] std::optional<bool> skip_to([[maybe_unused]] const Environment& env,
-                                          [[maybe_unused]] steady_time t) {
+[[nodiscard]] std::optional<bool> skip_to(const Environment& env, [[maybe_unused]] steady_time t) {
     if constexpr (waiting_environment<Environment>) {
         if (env.is_simulated()) return env.sleep_until(t);
     }
+    if (detail::is_stopped(env)) return false;
     return std::nullopt;
 }
 

@@ -86,11 +86,12 @@ template <class Classify, class Operation>
 classified_error classify_returned(Classify& classify, Operation& operation, const auto& error,
                                    const auto& env) {
     const auto own = detail::known_failure(operation, error, env);
-    static_assert(std::is_same_v<decltype(own), const failure> ||
-                      !std::is_same_v<std::remove_const_t<Classify>, by_traits>,
-                  "A retried call cannot tell which errors of this type are safe to retry. After "
-                  "the operation, pass a function that classifies an error, or "
-                  "retry::error_class::transient if the operation may run twice");
+    static_assert(
+        std::is_same_v<decltype(own), const failure> ||
+            !std::is_same_v<std::remove_const_t<Classify>, by_traits>,
+        "A retried call cannot tell which errors of this type are safe to retry. After "
+        "the operation, pass a function that classifies an error, or "
+        "retry::error_class::ambiguous, which is retried if the policy says is_idempotent");
     classified_error result = detail::classify_with(classify, error, own);
     if constexpr (std::derived_from<Operation, protocol_call>) {
         if (operation.may_be_done()) {

@@ -26,19 +26,28 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::retry::detail {
 
-/// The environment, the policy and the options must outlive it.
-template <class Result, class Environment, class Policy, class Options>
-class retried_call {
+template <class Result>
+struct require_known {
     static_assert(known_result<Result>,
                   "A retried call does not know this result. Include adapt/abseil.hpp, "
                   "adapt/grpc.hpp or adapt/httplib.hpp, or specialise retry::result_traits. For "
-                  "exceptions, use retry_on. In place of an optional error, return the error or an "
-                  "expected");
+                  "exceptions, use retry_on or async_retry_on, and for a coroutine async_retry. In "
+                  "place of an optional error, return the error or an expected");
+};
+
+/// The environment, the policy and the options must outlive it.
+template <class Result, class Environment, class Policy, class Options>
+class retried_call : require_known<Result> {
     // A default-constructed error would be an invention, and for a C library it means success.
-    static_assert(refusable<Result> || std::is_same_v<Options, unrefusing_options> ||
-                      !known_result<Result>,
+    static_assert(refusable<Result> || std::is_same_v<Options, unrefusing_options>,
                   "These options can refuse the call, which then needs an error to return. Define "
                   "retry::result_traits<Error>::refused(retry::gate_kind)");
+    // If the kept result held the last connection of a pool, the retry would wait for ever.
+    static_assert(
+        std::is_copy_constructible_v<Result> || releasable<Result>,
+        "A call keeps an ambiguous result while it retries, and this one may own what the "
+        "next attempt needs. Define retry::result_traits<Result>::release(Result&), which "
+        "gives that back or does nothing");
 
 public:
     // A user's gate may hold state of its own, so the call must not work on a copy.
@@ -53,28 +62,23 @@ public:
             return true;
         }
         if (!state_.begin_attempt()) return false;
-        if (last_ && !first_unknown_ && has_unknown_outcome(last_shown_))
-            first_unknown_.emplace(std::move(*last_));
         // A failed result may hold what the next attempt needs, such as a connection of a pool.
+        if (last_ && !first_unknown_ && has_unknown_outcome(last_shown_)) {
+            if constexpr (releasable<Result>) result_traits<Result>::release(*last_);
+            first_unknown_.emplace(std::move(*last_));
+        }
         last_.reset();
         return true;
     }
 
     [[nodiscard]] attempt current() const noexcept { return state_.current(); }
 
-    [[nodiscard]] static bool is_ok([[maybe_unused]] const Result& result) {
-        // Without this condition, further errors would follow that of the assertion.
-        if constexpr (known_result<Result>) return result_traits<Result>::is_ok(result);
-        return true;
-    }
-
     /// Takes the result of the attempt. Returns: the time of the retry, if there is one.
     [[nodiscard]] std::optional<steady_time> end_attempt(Result&& ended, auto& operation,
                                                          auto& classify) {
         const Result& result = last_.emplace(std::move(ended));
-        if constexpr (known_result<Result>) {
-            if (!is_ok(result)) return on_error(detail::error_in(result), operation, classify);
-        }
+        if (!result_traits<Result>::is_ok(result))
+            return on_error(detail::error_in(result), operation, classify);
         first_unknown_.reset();
         state_.on_success();
         return std::nullopt;

@@ -72,10 +72,9 @@ inline bool is_replayed(const httplib::Result& result) {
            result->get_header_value("Idempotent-Replayed") == "true";
 }
 
-/// Whether a 409 may say that the first request with the same key is still in progress.
-inline bool may_be_in_progress(const httplib::Result& result) {
-    return result->status == 409 && result.has_request_header("Idempotency-Key") &&
-           !is_replayed(result) && result->get_header_value("Stripe-Should-Retry") != "false";
+/// Whether the server says that another attempt would get the same response.
+inline bool is_final(const httplib::Result& result) {
+    return is_replayed(result) || result->get_header_value("Stripe-Should-Retry") == "false";
 }
 
 /// Returns the failure of a request with a response.
@@ -86,7 +85,11 @@ inline retry::failure failure_of_httplib_response(const httplib::Result& result,
     if (is_tunnel_refusal(result.error())) {
         if (failure.what == retry::error_class::ambiguous)
             failure.what = retry::error_class::transient;
-    } else if (may_be_in_progress(result)) {
+    } else if (is_final(result)) {
+        // A stored 500 keeps its class, because it does not tell whether the request took effect.
+        if (is_retryable(failure.what)) failure.retry_after = retry::no_retry;
+    } else if (result->status == 409 && result.has_request_header("Idempotency-Key")) {
+        // The first request with this key may still be in progress.
         failure.what = retry::error_class::ambiguous;
     }
     // The request that led to a redirect may have been carried out.
