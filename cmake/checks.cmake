@@ -25,7 +25,7 @@ endforeach()
 get_target_property(warnings coterie_warnings INTERFACE_COMPILE_OPTIONS)
 
 # Only the adapters of libraries that throw may need exceptions and run-time type information.
-set(throwing "/adapt/(detail/)?(asio|crdt_json|host_thread|json|pqxx|retry_|retry/retry_parts|server_link|store_thread)")
+set(throwing "/adapt/(detail/)?(asio|crdt_json|host_thread|json|pqxx|retry_|retry/caught|server_link|store_thread)")
 set(bare -fno-exceptions -fno-rtti)
 
 # coterie_compile_headers(<name> <headers> <option>...): a target that compiles them as one unit.
