@@ -19,7 +19,6 @@
 #include <boost/asio/cancellation_type.hpp>
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/post.hpp>
 #include <boost/asio/redirect_error.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <boost/asio/this_coro.hpp>
@@ -32,7 +31,6 @@
 #include <asio/cancellation_type.hpp>
 #include <asio/co_spawn.hpp>  // IWYU pragma: keep
 #include <asio/io_context.hpp>
-#include <asio/post.hpp>
 #include <asio/redirect_error.hpp>
 #include <asio/steady_timer.hpp>
 #include <asio/this_coro.hpp>
@@ -506,8 +504,9 @@ TEST_CASE("a coroutine that was cancelled before makes no attempt") {
 TEST_CASE("after a request to stop in its backoff, a coroutine makes no further attempt") {
     service s;
     std::stop_source source;
+    net::steady_timer expired(s.io, hours(0));
     const auto fail = [&]() -> net::awaitable<void> {
-        net::post(s.io, [&] { source.request_stop(); });
+        expired.async_wait([&](const adapt::detail::asio_error_code&) { source.request_stop(); });
         throw std::runtime_error("down");
         co_return;
     };
