@@ -63,9 +63,20 @@ class Api:
                 self.essays[compound.findall("location")[0].attrib["file"]] = comment(compound)
                 entries = [entry for entry in self.members(compound) if entry.name.startswith("COTERIE_")]
             elif compound.get("kind") == "namespace" and name.startswith("coterie") and not HIDDEN.search(name):
-                entries = [replace(entry, scope=name) for entry in self.members(compound)]
+                entries = [self.at_its_using(replace(entry, scope=name)) for entry in self.members(compound)]
             for entry in entries:
                 self.entries[entry.file].append(entry)
+
+    def at_its_using(self, entry: Entry) -> Entry:
+        """Doxygen gives a class that `using` brings into another module the place of its definition."""
+        folder = entry.scope.replace("::", "/") + "/"
+        if entry.file.startswith(folder):
+            return entry
+        using = re.compile(rf"using \w+::{re.escape(entry.name)};")
+        places = (replace(entry, file=file, line=number)
+                  for file, lines in self.lines.items() if file.startswith(folder)
+                  for number, line in enumerate(lines, 1) if using.fullmatch(line))
+        return next(places, entry)
 
     def entry_of(self, element: Element, directive: str, name: str, signature: str, members: str = "") -> Entry:
         place = element.findall("location")[0]
