@@ -56,7 +56,7 @@
 #include <coterie/adapt/detail/asio/alarm.hpp>
 #include <coterie/adapt/detail/asio/call_mailbox.hpp>
 #include <coterie/adapt/detail/asio/datagram_links.hpp>
-#include <coterie/adapt/detail/asio/library.hpp>
+#include <coterie/adapt/detail/asio/library.hpp>  // IWYU pragma: keep
 #include <coterie/adapt/detail/asio/log_directory.hpp>
 #include <coterie/adapt/detail/asio/network.hpp>
 #include <coterie/adapt/detail/asio/seed_search.hpp>

@@ -18,6 +18,7 @@
 #include <coterie/core/expected.hpp>
 #include <coterie/crdt/detail/amount.hpp>
 #include <coterie/crdt/detail/causal_value.hpp>
+#include <coterie/crdt/detail/exact_sum.hpp>
 #include <coterie/crdt/detail/summed_rows.hpp>
 #include <coterie/crdt/error.hpp>
 #include <coterie/crdt/wire_type.hpp>

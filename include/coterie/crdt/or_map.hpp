@@ -49,6 +49,7 @@
 #include <coterie/crdt/detail/journal.hpp>
 #include <coterie/crdt/detail/keyed_stores.hpp>
 #include <coterie/crdt/detail/sorted_rows.hpp>
+#include <coterie/crdt/detail/summed_rows.hpp>
 #include <coterie/crdt/detail/total_order.hpp>
 #include <coterie/crdt/error.hpp>
 #include <coterie/crdt/lattice.hpp>

@@ -760,8 +760,9 @@ expected<void, id_errc> snowflake_generator<Layout, Clock, Lease, Mark, Sleeper,
         return (static_cast<std::uint64_t>(ms - epoch_ms()) + unit_ms - 1) / unit_ms;
     };
     const std::uint64_t marked = first_unit_from(*mark);
-    const std::uint64_t unit =
-        std::max(marked, first_unit_from(std::chrono::ceil<std::chrono::milliseconds>(lease.from)));
+    // NOLINTNEXTLINE(misc-include-cleaner): <chrono> has ceil
+    const auto from = std::chrono::ceil<std::chrono::milliseconds>(lease.from);
+    const std::uint64_t unit = std::max(marked, first_unit_from(from));
     if (unit > max_unit) return unexpected(id_errc::time_exhausted);
 
     // The mark moves only this generator's floor, and not the word: a mark that is too far ahead for any id must not

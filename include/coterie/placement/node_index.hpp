@@ -217,6 +217,7 @@ inline node_list::operator std::vector<node_index>() const { return {begin(), en
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::placement
 
 template <>
+// NOLINTNEXTLINE(misc-include-cleaner): <span> has it, at a fraction of the cost of <ranges>
 inline constexpr bool std::ranges::enable_borrowed_range<coterie::placement::node_list> = true;
 
 template <>
