@@ -80,7 +80,7 @@ std::string connection::explain(store_errc error) const {
         return fmt::format(
             "{}: permission denied by the store{}; expected {}", address_, reason,
             address_.starts_with("--raft")
-                ? "--key with the file that its nodes have"
+                ? "--key with the file that its nodes have as --coordination-key, or else as --key"
                 : "--user and --password of a user with access, and --marks with a prefix "
                   "where that user may write");
     return fmt::format("{}: {}{}", address_, describe(error), reason);

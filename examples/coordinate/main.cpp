@@ -40,7 +40,7 @@ void add_store_arguments(CLI::App& app, coordinate::store_arguments& into) {
     add_servers("--zookeeper", into.zookeeper,
                 "ZooKeeper servers and an optional chroot, as a:2181,b/app")
         ->default_str("$COORDINATE_ZOOKEEPER");
-    add_servers("--raft", into.raft, "--coordination addresses of the nodes of kv --engine raft")
+    add_servers("--raft", into.raft, "--coordination addresses of the nodes of kv")
         ->default_str("$COORDINATE_RAFT");
     add("--user", into.user, "NAME", "user name, or NAME:PASSWORD")
         ->default_str("none, or $ETCDCTL_USER for etcd");
@@ -52,8 +52,8 @@ void add_store_arguments(CLI::App& app, coordinate::store_arguments& into) {
     add("--cert", into.cert_file, "FILE", "PEM file of the client certificate for etcd or kv")
         ->default_str("none, or $ETCDCTL_CERT for etcd");
     add("--key", into.key_file, "FILE",
-        "PEM file of the private key of --cert; with --raft and no --cert, the file with the "
-        "cluster key, of up to 1 MiB")
+        "PEM file of the private key of --cert; with --raft and no --cert, the file that kv has "
+        "as --coordination-key, of up to 1 MiB")
         ->default_str("none, or $ETCDCTL_KEY for etcd");
     add("--marks", into.marks, "PREFIX", "prefix of this client's deduplication keys")
         ->default_str("$COORDINATE_MARKS, then coterie/clients/");
@@ -89,12 +89,12 @@ int run(int argc, char** argv) {
              "An etcd address without a scheme uses TLS if there is a CA or a client certificate. "
              "TLS to kv needs --cacert, --cert and --key. Server certificates are always verified, "
              "and a private key must have no passphrase.\n"
-             "A cluster key or a password is read only once. Its file must not be world-readable, "
+             "A key or a password is read only once. Its file must not be world-readable, "
              "unless COTERIE_ALLOW_READABLE_SECRETS is 1. Other local users can read a password in "
              "--user.\n"
              "The example starts kv in the background, and prints the fencing token of a lock.",
          .example =
-             "kv --name locks --engine raft --coordination 127.0.0.1:7201 &\n"
+             "kv --name locks --coordination 127.0.0.1:7201 &\n"
              "sleep 2\n"
              "coordinate lock jobs/nightly --raft 127.0.0.1:7201 -- printenv COORDINATE_TOKEN"});
     app.get_formatter()->column_width(30);

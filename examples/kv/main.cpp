@@ -23,8 +23,9 @@ int run(int argc, char** argv) {
         app,
         {.summary = "Runs a node of a replicated key-value store that speaks the Redis protocol.",
          .details =
-             "The dynamo engine uses leaderless replication with read and write quorums. The raft "
-             "engine uses Raft consensus, and is linearizable. The subcommands operate a running "
+             "The raft engine uses Raft consensus, and is linearizable. The dynamo engine uses "
+             "leaderless replication with read and write quorums. The subcommands operate a "
+             "running "
              "cluster. SIGHUP makes a node reload its keys, password and certificates. It keeps "
              "the old secret if a file is bad, and clients stay logged in.\n"
              "Files with a key or a password may be UTF-8 or UTF-16. They must not be "
@@ -39,9 +40,9 @@ int run(int argc, char** argv) {
              "colour red\n"
              "On three machines, use: --nodes a=10.0.0.1:7101,b=10.0.0.2:7101,c=10.0.0.3:7101 "
              "--key FILE",
-         .example = "kv --name a --nodes a,b,c --engine raft &\n"
-                    "kv --name b --nodes a,b,c --engine raft &\n"
-                    "kv --name c --nodes a,b,c --engine raft &"});
+         .example = "kv --name a --nodes a,b,c &\n"
+                    "kv --name b --nodes a,b,c &\n"
+                    "kv --name c --nodes a,b,c &"});
     app.get_formatter()->column_width(24);
     kv::tool chosen;
     kv::add_status(app, chosen);

@@ -35,7 +35,7 @@ int run_on_sockets(const process_options& options) {
     // Without a key there is nothing to reload, and the program ends with its terminal.
     if (!options.key_file.empty()) catch_hangups();
     secret_files secrets;
-    const auto keys = secrets.load_keys(options.key_file);
+    const auto keys = secrets.load_keys("--key", options.key_file);
     if (!keys.has_value()) return report_error("members", keys.error());
     asio::io_context io;
     const auto opened = socket_node::open(io,

@@ -19,6 +19,10 @@ def new_key():
     return os.urandom(32).hex() + "\n"
 
 
+def new_key_file(network):
+    return "--key", network.save("key", new_key())
+
+
 def await_end(network, words, status, text="", **variables):
     """Repeats a command until it ends with this status and prints this text."""
     def ends_so():
@@ -62,7 +66,7 @@ class Containers(TrialTest):
 
     def password_is_reloaded(self, network):
         file = network.save("password", "old")
-        cluster = NamedCluster(network, "udp+tcp", names="a").start("--password", file)
+        cluster = NamedCluster(network, "udp+tcp", names="a").start("--password", file, *new_key_file(network))
 
         def assert_only_new_works(line):
             hang_up(cluster.running["a"], line)
@@ -79,7 +83,7 @@ class Containers(TrialTest):
         assert_only_new_works(KEPT)
 
     def members_reloads_its_key(self, network):
-        key = ("--key", network.save("key", new_key()))
+        key = new_key_file(network)
         seed = network.at(network.new_ip())
         first = network.start("members", "--name", "a", "--listen", seed, *key).says(seed)
         network.save("key", new_key())
@@ -141,8 +145,9 @@ class Containers(TrialTest):
         await_both(1)
 
     def status_needs_only_one_reachable_node(self, network):
-        cluster = NamedCluster(network, "udp+tcp").start(names="a")
-        cluster.start("--password", network.save("password", "not the operator's"), names="bc")
+        key = new_key_file(network)
+        cluster = NamedCluster(network, "udp+tcp").start(*key, names="a")
+        cluster.start(*key, "--password", network.save("password", "not the operator's"), names="bc")
         for line in "1 of 3 voters respond", "the cluster serves, though":
             await_end(network, ("kv", "status", "--at", cluster.clients("a")), 0, line)
 

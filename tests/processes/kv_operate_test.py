@@ -255,7 +255,7 @@ class Operators(OperatorTest):
         async def start(name):
             links = {b: link.address for (a, b), link in network.links.items() if a == name}
             first = ",".join(f"{b}={links[b]}" if b in links else b for b in "abc")
-            node = await self.run_node(name, "--nodes", first, *secrets)
+            node = await self.run_node(name, "--nodes", first, "--engine", "dynamo", "--cluster", "test", *secrets)
             network.ports[name] = node.port
             return node
 

@@ -162,7 +162,8 @@ class Tls(TrialTest):
         cluster = NamedCluster(network, "tls", "dynamo", names="ac")
         plain = cluster.peer_ip["c"], network.port
         network.start("kv", "--name", "c", "--store", network.folder / "c", "--tcp-only", "--clients", "127.0.0.1:0",
-                      "--listen", network.at(plain[0]), "--advertise", network.at("c.test")).says("listens")
+                      "--listen", network.at(plain[0]), "--advertise", network.at("c.test"), "--engine", "dynamo",
+                      "--cluster", "named").says("listens")
         network.publish("c.test", start_sidecar(network, flaw(network, cluster.authority, "c"), plain))
         cluster.start(names="a").running["a"].says(CAUSES[flaw])
         self.assertNotEqual(cluster.info("a")["failed_tls_handshakes"], "0")

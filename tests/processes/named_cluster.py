@@ -31,7 +31,8 @@ class NamedCluster:
         self.names = names
         self.peer_ip = {name: network.new_ip() for name in names}
         self.client_ip = {name: network.new_ip() for name in names}
-        self.flags = ["--engine", engine, "--nodes", ",".join(f"{n}={network.at(n + '.test')}" for n in names)]
+        self.flags = ["--engine", engine, "--cluster", "named",
+                      "--nodes", ",".join(f"{n}={network.at(n + '.test')}" for n in names)]
         self.identities = {}
         self.running = {}
         if transport == "tcp":

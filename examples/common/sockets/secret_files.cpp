@@ -3,6 +3,7 @@
 
 #include <expected>
 #include <filesystem>
+#include <functional>
 #include <memory>
 #include <string>
 #include <system_error>
@@ -25,12 +26,12 @@ namespace {
 
 using coterie::adapt::key_ring;
 
-std::expected<key_ring, std::string> read_keys(const std::string& file) {
-    const auto text = read_secret("--key", file);
+std::expected<key_ring, std::string> read_keys(const std::string& option, const std::string& file) {
+    const auto text = read_secret(option, file);
     if (!text.has_value()) return std::unexpected(text.error());
     auto keys = key_ring::parse(*text);
     if (!keys.has_value())
-        return std::unexpected("--key " + file + ": " + coterie::to_string(keys.error()) +
+        return std::unexpected(option + ' ' + file + ": " + coterie::to_string(keys.error()) +
                                "; `openssl rand -hex 32` makes one");
     return *std::move(keys);
 }
@@ -39,16 +40,16 @@ std::expected<key_ring, std::string> read_keys(const std::string& file) {
 
 template <class Secret>
 auto secret_files::load(const std::string& file,
-                        std::expected<Secret, std::string> (*read)(const std::string&))
+                        const std::function<std::expected<Secret, std::string>()>& read)
     -> loaded<Secret> {
-    auto first = read(file);
+    auto first = read();
     if (!first.has_value()) return std::unexpected(first.error());
     auto secret = std::make_shared<Secret>(*std::move(first));
     const auto read_again = [secret, file, read]() -> std::expected<void, std::string> {
         // Opening a named pipe again would block the node.
         if (std::error_code ignored; !std::filesystem::is_regular_file(file, ignored))
             return std::unexpected(file + ": expected a regular file");
-        auto next = read(file);
+        auto next = read();
         if (!next.has_value()) return std::unexpected(next.error());
         *secret = *std::move(next);
         return {};
@@ -57,14 +58,15 @@ auto secret_files::load(const std::string& file,
     return secret;
 }
 
-auto secret_files::load_keys(const std::string& file) -> loaded<key_ring> {
+auto secret_files::load_keys(const std::string& option, const std::string& file)
+    -> loaded<key_ring> {
     if (file.empty()) return nullptr;
-    return load(file, read_keys);
+    return load<key_ring>(file, [option, file] { return read_keys(option, file); });
 }
 
 auto secret_files::load_password(const std::string& file) -> loaded<std::string> {
     if (file.empty()) return std::make_shared<std::string>();
-    return load(file, read_password);
+    return load<std::string>(file, [file] { return read_password(file); });
 }
 
 std::expected<shared_tls, std::string> secret_files::load_tls(const std::string& key_option,

@@ -26,8 +26,9 @@ public:
     template <class Secret>
     using loaded = std::expected<std::shared_ptr<const Secret>, std::string>;
 
-    /// Loads the file of --key. Returns null without a file.
-    [[nodiscard]] loaded<coterie::adapt::key_ring> load_keys(const std::string& file);
+    /// Loads the file of keys that `option` has named. Returns null without a file.
+    [[nodiscard]] loaded<coterie::adapt::key_ring> load_keys(const std::string& option,
+                                                             const std::string& file);
     /// Loads the file of --password. Returns an empty password without a file.
     [[nodiscard]] loaded<std::string> load_password(const std::string& file);
     /// Loads certificates, whose private key was named by `key_option`. Returns null without files.
@@ -45,7 +46,7 @@ private:
 
     template <class Secret>
     loaded<Secret> load(const std::string& file,
-                        std::expected<Secret, std::string> (*read)(const std::string&));
+                        const std::function<std::expected<Secret, std::string>()>& read);
 
     std::vector<source> sources_;
 };

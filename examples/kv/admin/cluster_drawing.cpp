@@ -286,10 +286,7 @@ std::vector<double> shares(const std::vector<std::string>& names, unsigned copie
     }
 }
 
-std::string draw_dynamo(std::vector<node_view> nodes) {
-    const auto known =
-        std::ranges::find_if(nodes, [](const node_view& n) { return n.silence.empty(); });
-    const node_view one = *known;
+std::string draw_dynamo(const node_view& one, std::vector<node_view> nodes) {
     auto names = split_names(one.text("nodes"));
     if (names.empty())
         for (const node_view& node : nodes) names.push_back(node.name);
@@ -338,17 +335,23 @@ std::string draw_dynamo(std::vector<node_view> nodes) {
 }  // namespace
 
 std::string draw(const std::vector<node_view>& nodes) {
-    const auto known =
-        std::ranges::find_if(nodes, [](const node_view& n) { return n.silence.empty(); });
-    if (known == nodes.end()) return "no node responds\n" + describe_silence(nodes);
+    // An empty node with the wrong engine knows nothing of the cluster, so any other one speaks for it.
+    const auto known = std::ranges::min_element(nodes, {}, [](const node_view& n) {
+        return std::pair(!n.silence.empty(), n.fields.contains("wrong_engine"));
+    });
+    if (known == nodes.end() || !known->silence.empty())
+        return "no node responds\n" + describe_silence(nodes);
     const std::string engine = known->text("engine");
-    std::string text = engine == "raft" ? draw_raft(nodes) : draw_dynamo(nodes);
+    std::string text = engine == "raft" ? draw_raft(nodes) : draw_dynamo(*known, nodes);
     text += describe_clocks(nodes) + describe_disks(nodes) + describe_links(nodes) +
             describe_certificates(nodes);
-    for (const node_view& node : nodes)
-        if (node.silence.empty() && node.text("engine") != engine)
+    for (const node_view& node : nodes) {
+        if (node.fields.contains("wrong_engine"))
+            text += node.text("wrong_engine") + '\n';
+        else if (node.silence.empty() && node.text("engine") != engine)
             text += fmt::format("{} runs with the engine {}; expected {} on all nodes\n", node.name,
                                 node.text("engine"), engine);
+    }
     return text;
 }
 

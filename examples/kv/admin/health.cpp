@@ -62,6 +62,8 @@ health probe(const std::string& address, const std::string& password,
     ask_for_status(node, password, probe_limit);
     if (!node.silence.empty()) return std::unexpected(node.silence);
     health result = check(node, password);
+    if (!result.has_value() && node.fields.contains("wrong_engine"))
+        return std::unexpected(node.text("wrong_engine"));
     if (const std::string missing = node.describe_missing_udp();
         !result.has_value() && !missing.empty())
         result.error() += "; the node " + missing;

@@ -107,8 +107,8 @@ constexpr examples::help_text repair_help{
         "The example first starts two dynamo nodes in the background.",
     .example =
         "nodes=x=127.0.0.1:7111,y=127.0.0.1:7112\n"
-        "kv --name x --nodes $nodes --clients 127.0.0.1:6391 &\n"
-        "kv --name y --nodes $nodes --clients 127.0.0.1:6392 &\n"
+        "kv --name x --nodes $nodes --engine dynamo --clients 127.0.0.1:6391 &\n"
+        "kv --name y --nodes $nodes --engine dynamo --clients 127.0.0.1:6392 &\n"
         "sleep 2\n"
         "kv repair --at 127.0.0.1:6391"};
 

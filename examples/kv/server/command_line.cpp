@@ -23,6 +23,7 @@
 #include "common/program.hpp"
 #include "common/sockets/resolve.hpp"
 #include "kv/server/node.hpp"
+#include "kv/server/store_folder.hpp"
 #include "kv/server/tls_arguments.hpp"
 
 namespace kv {
@@ -103,6 +104,12 @@ std::expected<void, std::string> read_transport(const node_arguments& a, node_op
         return refusal(
             "--cert-file, --key-file and --trusted-ca-file: require --coordination; "
             "the Redis port has no TLS");
+    if (!a.coordination_key_file.empty() && a.coordination.empty())
+        return refusal("--coordination-key: requires --coordination");
+    if (!a.coordination_key_file.empty() && !a.coordination_tls.files.empty())
+        return refusal("--coordination-key: cannot be combined with --cert-file");
+    o.key_file = a.key_file;
+    o.coordination_key_file = a.coordination_key_file;
     o.tcp_only = a.tcp_only;
     o.peer_tls = a.peer_tls.files;
     o.coordination_tls = a.coordination_tls.files;
@@ -154,7 +161,7 @@ std::expected<void, std::string> read_copies(const node_arguments& a, node_optio
     return {};
 }
 
-std::expected<void, std::string> read_addresses(const node_arguments& a, node_options& o) {
+std::expected<void, std::string> read_addresses(node_options& o) {
     for (const auto& [option, address] : {std::pair{"--listen", &o.listen},
                                           {"--clients", &o.clients},
                                           {"--coordination", &o.coordination}}) {
@@ -175,21 +182,44 @@ std::expected<void, std::string> read_addresses(const node_arguments& a, node_op
                        o.listen);
     if (!o.coordination.empty() && !parse_endpoint(o.coordination).has_value())
         return refusal("--coordination {}: expected HOST:PORT, as 127.0.0.1:7201", o.coordination);
-    if (is_open(o.listen) && !authenticates_peers(a))
-        return refusal(
-            "--listen {}: expected --key FILE or --peer-cert-file FILE, since other machines can "
-            "reach it",
-            o.listen);
-    if (!o.coordination.empty() && is_open(o.coordination) && a.key_file.empty() &&
+    return {};
+}
+
+/// Refuses a port without a secret where other machines can reach it, or where it would get round the password.
+std::expected<void, std::string> check_secrets(const node_arguments& a, const node_options& o) {
+    const auto needs_secret = [&](const std::string& port) {
+        return !port.empty() && (is_open(port) || !a.password_file.empty());
+    };
+    const auto cause = [](const std::string& port) {
+        return is_open(port) ? "other machines can reach it" : "--password does not guard it";
+    };
+    if (needs_secret(o.listen) && !authenticates_peers(a))
+        return refusal("--listen {}: expected --key FILE or --peer-cert-file FILE, since {}",
+                       o.listen, cause(o.listen));
+    if (needs_secret(o.coordination) && a.coordination_key_file.empty() && a.key_file.empty() &&
         o.coordination_tls.empty())
         return refusal(
-            "--coordination {}: expected --key FILE or --cert-file FILE, since other machines can "
-            "reach it",
-            o.coordination);
+            "--coordination {}: expected --coordination-key FILE or --cert-file FILE, since {}",
+            o.coordination, cause(o.coordination));
     if (is_open(o.clients) && a.password_file.empty())
         return refusal("--clients {}: expected --password FILE, since other machines can reach it",
                        o.clients);
     return {};
+}
+
+/// Returns the first option that only the engine dynamo has, or null.
+const char* find_dynamo_option(const node_arguments& a) {
+    if (a.n.has_value()) return "--n";
+    if (a.r.has_value()) return "--r";
+    if (a.w.has_value()) return "--w";
+    return a.syncs.has_value() ? "--sync" : nullptr;
+}
+
+/// `stored` is the engine of the folder, or empty.
+std::string choose_engine(const node_arguments& a, const std::string& stored) {
+    if (!a.engine.empty()) return a.engine;
+    if (!a.join.empty()) return "raft";
+    return find_dynamo_option(a) != nullptr || stored == "dynamo" ? "dynamo" : "raft";
 }
 
 }  // namespace
@@ -218,11 +248,13 @@ void add_node_arguments(CLI::App& app, node_arguments& into) {
         ->delimiter(',')
         ->allow_extra_args(false);
     add(node, "--engine", into.engine, "ENGINE", "replication engine")
-        ->default_str("dynamo, or raft with --join")
+        ->default_str(
+            "that of the data directory; for a new one raft, or dynamo with one of its options")
         ->check(examples::one_of({"dynamo", "raft"}));
     add(node, "--store", into.store, "FOLDER", "data directory")->default_str("NAME.data");
     add(node, "--cluster", into.cluster, "NAME",
-        "cluster name, which the data directory records; nodes ignore peers of other clusters")
+        "cluster name, which the data directory records; nodes ignore peers of other clusters; "
+        "required for a new dynamo directory with a key or TLS")
         ->default_str("kv");
     add(node, "--rename-from", into.former_cluster, "NAME",
         "previous cluster name of the data directory, to change it to --cluster")
@@ -249,7 +281,9 @@ void add_node_arguments(CLI::App& app, node_arguments& into) {
         ->default_str("its address in --nodes, or that of --listen")
         ->check(examples::no_octal_address());
     add(network, "--key", into.key_file, "FILE",
-        "file of up to 1 MiB with the cluster key; beyond loopback, this or TLS is required")
+        "file of up to 1 MiB with the key of the nodes; beyond loopback or with --password, this "
+        "or "
+        "TLS is required")
         ->default_str("none");
     app.add_flag("--tcp-only", into.tcp_only, "use no UDP between nodes; give it to all of them")
         ->group(network);
@@ -258,7 +292,7 @@ void add_node_arguments(CLI::App& app, node_arguments& into) {
     add(peer_tls, "--peer-cert-domain", into.peer_tls.files.domain, "DOMAIN",
         "a certificate for NAME.DOMAIN also names the node NAME")
         ->default_str("none");
-    add_tls_arguments(app, "TLS on --coordination, in place of --key", "--",
+    add_tls_arguments(app, "TLS on --coordination, in place of a key", "--",
                       "the host that lock clients dial", into.coordination_tls);
 
     constexpr const char* dynamo = "With --engine dynamo";
@@ -281,6 +315,9 @@ void add_node_arguments(CLI::App& app, node_arguments& into) {
         "address of the service for locks, leases and elections, which `coordinate --raft` uses")
         ->default_str("none")
         ->check(examples::no_octal_address());
+    add(raft, "--coordination-key", into.coordination_key_file, "FILE",
+        "file of up to 1 MiB with the key of lock clients, which does not let them run a node")
+        ->default_str("that of --key");
     add(raft, "--priority", into.priority, "N",
         "leadership priority; the voter with the highest one leads, once it has kept up for a "
         "while")
@@ -317,13 +354,12 @@ std::expected<node_options, std::string> read_node_arguments(const node_argument
     o.advertise = a.advertise;
     o.seeds = a.join;
     o.store = a.store.empty() ? a.name + ".data" : a.store;
-    o.engine = a.engine;
-    if (o.engine.empty()) o.engine = a.join.empty() ? "dynamo" : "raft";
+    const std::string stored = stored_engine(o.store);
+    o.engine = choose_engine(a, stored);
     o.reads_by_lease = a.reads_by_lease;
     o.priority = a.priority;
     o.is_state_on_disk = a.is_state_on_disk;
     o.coordination = a.coordination;
-    o.key_file = a.key_file;
     o.clients = a.clients;
     o.password_file = a.password_file;
     o.log_level = level_of(a.log_level);
@@ -346,20 +382,25 @@ std::expected<node_options, std::string> read_node_arguments(const node_argument
     // What joins takes free ports, so that it starts beside the others.
     if (o.listen.empty()) o.listen = "127.0.0.1:0";
     if (o.clients.empty()) o.clients = a.join.empty() ? "127.0.0.1:6379" : "127.0.0.1:0";
-    if (auto read = read_addresses(a, o); !read.has_value())
+    if (auto read = read_addresses(o); !read.has_value())
         return std::unexpected(std::move(read.error()));
+    if (auto checked = check_secrets(a, o); !checked.has_value())
+        return std::unexpected(std::move(checked.error()));
     if (is_raft) {
-        if (a.n.has_value() || a.r.has_value() || a.w.has_value() || a.syncs.has_value())
-            return refusal("--{}: requires --engine dynamo", a.n.has_value()   ? "n"
-                                                             : a.r.has_value() ? "r"
-                                                             : a.w.has_value() ? "w"
-                                                                               : "sync");
+        if (const char* const option = find_dynamo_option(a))
+            return refusal("{}: requires --engine dynamo", option);
         return o;
     }
     if (a.reads_by_lease) return refusal("--lease: requires --engine raft");
     if (a.priority != 0) return refusal("--priority: requires --engine raft");
     if (a.is_state_on_disk) return refusal("--state-on-disk: requires --engine raft");
     if (!a.coordination.empty()) return refusal("--coordination: requires --engine raft");
+    // A key keeps the nodes of two clusters apart, but not their folders.
+    if (stored != "dynamo" && authenticates_peers(a) && a.cluster.empty())
+        return refusal(
+            "expected --cluster NAME for a new dynamo folder with a key or TLS, so that no other "
+            "cluster takes its data; if the other nodes run without a name, give --cluster {}",
+            default_cluster);
     if (auto read = read_copies(a, o); !read.has_value())
         return std::unexpected(std::move(read.error()));
     return o;

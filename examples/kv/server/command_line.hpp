@@ -32,6 +32,7 @@ struct node_arguments {
     unsigned priority = 0;
     std::string coordination;
     std::string key_file;
+    std::string coordination_key_file;
     std::string password_file;
     std::string cluster;
     std::string former_cluster;

@@ -247,7 +247,7 @@ private:
 std::expected<std::unique_ptr<store_server>, std::string> open_front(
     examples::socket_node& process, const coordination_options& options) {
     coterie::adapt::chosen_seal seal;
-    // The seal refers to the keys of the node, so one reload serves both ports.
+    // The seal refers to the keys, so it follows their reload.
     if (options.keys != nullptr && options.tls == nullptr)
         seal = coterie::adapt::chosen_seal::with<coterie::adapt::sodium_seal>(
             std::cref(*options.keys));

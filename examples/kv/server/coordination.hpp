@@ -22,7 +22,7 @@ namespace kv {
 struct coordination_options {
     std::string listen;             ///< where clients are served; empty: nowhere
     std::size_t max_clients = 500;  ///< of these
-    /// The keys of the cluster, which must outlive the engine; null: nothing is sealed.
+    /// The keys of the clients, which must outlive the engine; null: nothing is sealed.
     const coterie::adapt::key_ring* keys = nullptr;
     examples::shared_tls tls;               ///< if it is set, clients need a certificate and no key
     std::vector<std::string> first_voters;  ///< as of the engine

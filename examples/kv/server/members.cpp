@@ -58,7 +58,8 @@ public:
             found.push_back({.name = std::string(m.name()),
                              .state = describe(m.state()),
                              .clients = split(m.metadata()).first,
-                             .address = std::string(m.address())});
+                             .address = std::string(m.address()),
+                             .settings = split(m.metadata()).second});
         std::ranges::sort(found, {}, &member::name);
         return found;
     }

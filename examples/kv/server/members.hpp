@@ -16,9 +16,10 @@ namespace kv {
 /// A node of the cluster.
 struct member {
     std::string name;
-    std::string state;    ///< "alive", "suspect", "dead" or "left"
-    std::string clients;  ///< where it listens for these
-    std::string address;  ///< where other nodes find it
+    std::string state;       ///< "alive", "suspect", "dead" or "left"
+    std::string clients;     ///< where it listens for these
+    std::string address;     ///< where other nodes find it
+    std::string settings{};  ///< as it has told them; empty until then
 };
 
 /// The members that a node knows.

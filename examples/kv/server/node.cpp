@@ -12,6 +12,7 @@
 #include <cstdlib>
 #include <expected>
 #include <filesystem>
+#include <functional>
 #include <future>
 #include <map>
 #include <memory>
@@ -59,6 +60,7 @@
 #include "kv/server/clock_guard.hpp"
 #include "kv/server/coordination.hpp"
 #include "kv/server/disk_guard.hpp"
+#include "kv/server/folder_entries.hpp"
 #include "kv/server/members.hpp"
 #include "kv/server/state_folder.hpp"
 #include "kv/server/store_folder.hpp"
@@ -144,6 +146,7 @@ struct node_secrets {
     examples::secret_files files;
     std::shared_ptr<const std::string> password;
     std::shared_ptr<const coterie::adapt::key_ring> keys;
+    std::shared_ptr<const coterie::adapt::key_ring> coordination_keys;
     examples::shared_tls peer_tls;
     examples::shared_tls coordination_tls;
 };
@@ -152,13 +155,18 @@ std::expected<node_secrets, std::string> load_secrets(const node_options& option
     examples::secret_files files;
     const auto password = files.load_password(options.password_file);
     if (!password.has_value()) return std::unexpected(password.error());
-    const auto keys = files.load_keys(options.key_file);
+    const auto keys = files.load_keys("--key", options.key_file);
     if (!keys.has_value()) return std::unexpected(keys.error());
+    const auto lock_keys =
+        options.coordination_key_file.empty()
+            ? keys
+            : files.load_keys("--coordination-key", options.coordination_key_file);
+    if (!lock_keys.has_value()) return std::unexpected(lock_keys.error());
     const auto peers = files.load_tls("--peer-key-file", options.peer_tls);
     if (!peers.has_value()) return std::unexpected(peers.error());
     const auto coordination = files.load_tls("--key-file", options.coordination_tls);
     if (!coordination.has_value()) return std::unexpected(coordination.error());
-    return node_secrets{std::move(files), *password, *keys, *peers, *coordination};
+    return node_secrets{std::move(files), *password, *keys, *lock_keys, *peers, *coordination};
 }
 
 using started_engine = std::expected<std::unique_ptr<engine>, std::string>;
@@ -222,7 +230,7 @@ started_engine start_engine(examples::socket_node& process, const node_options& 
         auto whole = add_coordination(process, *std::move(made),
                                       {.listen = is_stopped ? "" : options.coordination,
                                        .max_clients = options.max_coordination_clients,
-                                       .keys = secrets.keys.get(),
+                                       .keys = secrets.coordination_keys.get(),
                                        .tls = secrets.coordination_tls,
                                        .first_voters = names,
                                        .on_refusal = log_refusal});
@@ -233,7 +241,7 @@ started_engine start_engine(examples::socket_node& process, const node_options& 
     std::filesystem::create_directory(options.store, error);
     if (error) return std::unexpected("--store " + options.store + ": " + error.message());
     auto opened =
-        coterie::adapt::sqlite_store<std::string, entry>::open(options.store + "/copies.sqlite");
+        coterie::adapt::sqlite_store<std::string, entry>::open(dynamo_store_in(options.store));
     if (!opened.has_value()) {
         const bool is_damaged = opened.error().code == coterie::adapt::sqlite_errc::damaged;
         return std::unexpected(coterie::to_string(opened.error()) +
@@ -280,6 +288,22 @@ started_engine start_guarded_engine(examples::socket_node& process, const node_o
     return *std::move(made);
 }
 
+/// Returns the flag with which an empty node would join the members that it has met, in a sentence. Otherwise an empty text.
+std::string advise_on_engine(const node_options& options, const engine& commands,
+                             const member_view& members) {
+    const bool is_raft = options.engine == "raft";
+    const std::string other = is_raft ? "dynamo" : "raft";
+    name_list names;
+    for (const member& m : members.all())
+        if (m.state == "alive" && m.settings.starts_with("engine=" + other))
+            names.push_back(m.name);
+    if (names.empty() || field_of(commands, is_raft ? "last" : "keys") != "0") return {};
+    return fmt::format(
+        "{} is empty, and its engine is not that of {}; to join, restart it with "
+        "--engine {}",
+        options.name, join_names(names), other);
+}
+
 status_fields describe_network(examples::socket_node& process, const node_options& options) {
     const coterie::adapt::network_status network = process.network();
     const char* const without_tls = options.tcp_only ? "tcp" : "udp+tcp";
@@ -296,9 +320,9 @@ status_fields describe_network(examples::socket_node& process, const node_option
     return fields;
 }
 
-void update_regularly(coterie::host& node, address_book& book, const member_view& members) {
-    book.update(members.all());
-    node.after(1s, [&] { update_regularly(node, book, members); });
+void repeat_each_second(coterie::host& node, const std::function<void()>& step) {
+    step();
+    node.after(1s, [&node, step] { repeat_each_second(node, step); });
 }
 
 int fail_to_start(const std::string& why) {
@@ -351,19 +375,29 @@ int run_node(node_options options) {
     const auto members = member_view::start(node, common_settings(options), tell);
     auto commands = start_guarded_engine(process, options, *secrets, book);
     if (!commands.has_value()) return fail_to_start(commands.error());
-    auto clients =
-        client_server::open(io, node, **commands,
-                            {.listen = options.clients,
-                             .password = *secrets->password,
-                             .network_fields = [&] { return describe_network(process, options); },
-                             .max_clients = options.max_clients,
-                             .is_engine_atomic = options.engine == "raft"});
+    std::string advice;
+    const auto network_fields = [&] {
+        status_fields fields = describe_network(process, options);
+        if (!advice.empty()) fields.emplace_back("wrong_engine", advice);
+        return fields;
+    };
+    auto clients = client_server::open(io, node, **commands,
+                                       {.listen = options.clients,
+                                        .password = *secrets->password,
+                                        .network_fields = network_fields,
+                                        .max_clients = options.max_clients,
+                                        .is_engine_atomic = options.engine == "raft"});
     if (!clients.has_value()) return fail_to_start("--clients " + clients.error());
     members->serve(find_clients((*clients)->address(), node.address()),
                    [&](const std::string& name, bool is_reachable) {
                        (*commands)->set_reachable(name, is_reachable);
                    });
-    update_regularly(node, book, *members);
+    repeat_each_second(node, [&] {
+        book.update(members->all());
+        const std::string before =
+            std::exchange(advice, advise_on_engine(options, **commands, *members));
+        if (advice != before && !advice.empty()) tell(advice);
+    });
     (*clients)->start(*members);
     examples::on_hangup(node, [&] {
         for (const std::string& line : secrets->files.reload()) tell(line);

@@ -25,13 +25,14 @@ struct node_options {
     std::map<std::string, std::string> join;  ///< the other first nodes, and where they are
     std::vector<std::string> seeds;  ///< addresses of a cluster that this node is added to later
     std::string store;               ///< the folder of its data
-    std::string engine = "dynamo";
-    unsigned n = 3, r = 2, w = 2;  ///< of the engine dynamo
-    bool syncs = true;             ///< of the engine dynamo
-    bool reads_by_lease = false;   ///< of the engine raft
-    unsigned priority = 0;         ///< of the engine raft
-    std::string coordination;      ///< the same: where it serves coordination/; empty: nowhere
-    std::string key_file;          ///< seals what nodes say to each other
+    std::string engine = "raft";
+    unsigned n = 3, r = 2, w = 2;       ///< of the engine dynamo
+    bool syncs = true;                  ///< of the engine dynamo
+    bool reads_by_lease = false;        ///< of the engine raft
+    unsigned priority = 0;              ///< of the engine raft
+    std::string coordination;           ///< the same: where it serves coordination/; empty: nowhere
+    std::string key_file;               ///< seals what nodes say to each other
+    std::string coordination_key_file;  ///< seals `coordination` in place of `key_file`
 
     std::string clients = "127.0.0.1:6379";  ///< for clients
     std::string password_file;

@@ -25,6 +25,7 @@
 
 #include "common/file.hpp"
 #include "kv/engines/raft/founding_state.hpp"
+#include "kv/server/folder_entries.hpp"
 #include "kv/server/folder_format.hpp"
 #include "kv/server/node.hpp"
 
@@ -53,20 +54,32 @@ bool write_durably(const std::string& path, int flags, const std::string& text =
     return file.is_open() && file.write_all(std::as_bytes(std::span(text))) && file.sync();
 }
 
-/// Checks the name of the folder's cluster. A folder without a name takes the first one that it is given.
+/// Checks the name of the folder's cluster, or records it.
 std::expected<void, std::string> check_cluster(const node_options& options) {
     const std::string path = options.store + "/cluster";
     const auto line = read_or(path, std::string(default_cluster) + '\n');
     if (!line.has_value()) return std::unexpected(line.error());
     const std::string stored = line->substr(0, line->find('\n'));
     if (stored == options.cluster) return {};
-    if (stored == default_cluster || stored == options.former_cluster)
+    // Raft knows its cluster by an id. Dynamo has only the name, and would merge the keys of any folder that took it.
+    const bool takes_any_name =
+        stored == default_cluster &&
+        (options.engine == "raft" || stored_engine(options.store) != "dynamo");
+    if (takes_any_name || stored == options.former_cluster)
         return replace_file(path, options.cluster + '\n');
     return std::unexpected("its data belong to the cluster " + stored + "; expected --cluster " +
-                           stored + ", or --rename-from " + stored + " for a restored backup");
+                           stored + ", or --rename-from " + stored + " to rename that cluster");
 }
 
 }  // namespace
+
+std::string stored_engine(const std::string& folder) {
+    const std::string line = examples::read_file(folder + "/whose").value_or("");
+    if (line.ends_with('\n')) return line.contains(" engine=dynamo ") ? "dynamo" : "raft";
+    // Up to 0.5.0 that line was not synced, so a power loss could take it and leave the data.
+    if (!is_missing(folder + "/keys")) return "raft";
+    return is_missing(dynamo_store_in(folder)) ? "" : "dynamo";
+}
 
 std::expected<void, std::string> replace_file(const std::string& path, const std::string& text) {
     const std::string next = path + ".next";
@@ -151,16 +164,20 @@ std::expected<store_folder, std::string> store_folder::take(const node_options& 
     const auto size = ::pread(taken.file_, there.data(), there.size(), 0);
     if (size < 0) return fail(path + ": " + std::strerror(errno));
     const std::string before(there.data(), static_cast<std::size_t>(size));
-    const bool lacks_flag = before == "name=" + options.name + " engine=raft\n";
-    if (before != own && before.ends_with('\n'))
+    const std::string other = options.engine == "raft" ? "dynamo" : "raft";
+    const bool changes_engine = before.starts_with("name=" + options.name + " engine=" + other);
+    if (before != own && before.ends_with('\n') && !changes_engine)
         return fail("expected data of " + own.substr(0, own.size() - 1) + ", found those of " +
-                    before.substr(0, before.size() - 1) +
-                    (lacks_flag ? "; start it with --engine raft" : "; name another folder"));
+                    before.substr(0, before.size() - 1) + "; name another folder");
+    // The files of an engine without entries stay, so a node that changes back has not forgotten its votes.
+    if (before != own && may_have_entries(options.store, other))
+        return fail("it has data of the engine " + other + "; start it with --engine " + other +
+                    ", or name another folder");
     if (const auto named = check_cluster(options); !named.has_value()) return fail(named.error());
     if (before == own) return taken;
-    // Nobody has begun here, or its machine failed before this line was on disk.
     if (::ftruncate(taken.file_, 0) != 0 ||
-        ::pwrite(taken.file_, own.data(), own.size(), 0) != static_cast<ssize_t>(own.size()))
+        ::pwrite(taken.file_, own.data(), own.size(), 0) != static_cast<ssize_t>(own.size()) ||
+        !write_durably(path, O_WRONLY))
         return fail(path + " cannot be written: " + std::strerror(errno));
     return taken;
 }

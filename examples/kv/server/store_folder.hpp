@@ -15,6 +15,9 @@ namespace kv {
 /// What must be equal on all nodes of a cluster, and stay so, as "engine=dynamo nodes=a,b,c n=3".
 [[nodiscard]] std::string common_settings(const node_options& options);
 
+/// Returns the engine that has last used a folder, or an empty text.
+[[nodiscard]] std::string stored_engine(const std::string& folder);
+
 /// Replaces a file durably. After a crash it has the old text or the new one. Errors: a line that names the file.
 [[nodiscard]] std::expected<void, std::string> replace_file(const std::string& path,
                                                             const std::string& text);
@@ -36,8 +39,8 @@ namespace kv {
 /// A folder that this process has to itself.
 class store_folder {
 public:
-    /// Makes the folder, if it is not there, and takes it. Errors: a line that says who has it, whose data are in it,
-    /// or which file has a newer format.
+    /// Makes the folder, if it is not there, and takes it. A folder without entries may change its engine.
+    /// Errors: a line that says who has it, whose data are in it, or which file has a newer format.
     static std::expected<store_folder, std::string> take(const node_options& options);
 
     store_folder(const store_folder&) = delete;
