@@ -13,6 +13,9 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include <coterie/adapt/detail/posix/descriptor.hpp>
+#include <coterie/adapt/posix_files.hpp>
+
 namespace examples {
 
 namespace {
@@ -59,6 +62,13 @@ bool try_write_file(const std::string& path, std::string_view text) {
     if (file == nullptr) return false;
     const bool is_written = std::fwrite(text.data(), 1, text.size(), file) == text.size();
     return std::fclose(file) == 0 && is_written;
+}
+
+bool try_write_private_file(const std::string& path, std::string_view text) {
+    // The file keeps the mode with which it is created here.
+    const coterie::adapt::detail::descriptor created(path, O_WRONLY | O_CREAT);
+    coterie::adapt::posix_files::close_to_others(path);
+    return created.is_open() && try_write_file(path, text);
 }
 
 void write_file(const std::string& path, std::string_view text) {

@@ -20,7 +20,10 @@ namespace examples {
 /// Makes a text all of a file. Returns: whether it could.
 [[nodiscard]] bool try_write_file(const std::string& path, std::string_view text);
 
-/// The same. Throws: std::runtime_error, which says why it cannot.
+/// The same for users' data: other users cannot read the file, also if it was there before.
+[[nodiscard]] bool try_write_private_file(const std::string& path, std::string_view text);
+
+/// Like try_write_file. Throws: std::runtime_error, which says why it cannot.
 void write_file(const std::string& path, std::string_view text);
 
 }  // namespace examples

@@ -118,7 +118,7 @@ public:
                        s > 0 ? static_cast<double>(operations_) / s : 0);
         }
         if (!given_->svg.empty()) {
-            if (!examples::try_write_file(given_->svg, examples::draw_svg(pictures_)))
+            if (!examples::try_write_private_file(given_->svg, examples::draw_svg(pictures_)))
                 refuse("cannot write " + given_->svg);
         }
         if (has_refused_) return bad_input;

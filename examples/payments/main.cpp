@@ -7,6 +7,7 @@
 
 #include <stdio.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cstdio>
@@ -23,6 +24,7 @@
 #include <CLI/App.hpp>
 #include <CLI/CLI.hpp>  // IWYU pragma: keep
 
+#include <coterie/adapt/posix_files.hpp>
 #include <coterie/adapt/sqlite_idempotency_table.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/text.hpp>
@@ -170,8 +172,10 @@ int run(int argc, char** argv) {
         ->check(CLI::Range(0, 65535).description(examples::in_help("0 to 65535")));
     if (const auto status = examples::parse(app, argc, argv)) return *status;
 
+    ::umask(::umask(0777) | 027);  // Other users must not read the payments.
     std::filesystem::create_directories(folder);
     const std::string ledger = folder + "/ledger";
+    adapt::posix_files::close_to_others(ledger);
     std::ofstream(ledger, std::ios::app)
         .close();  // SQLite then syncs the folder, with this name in it.
     const std::string table = folder + "/calls.sqlite";

@@ -479,6 +479,24 @@ TEST_CASE("a host that cannot read its addresses refuses its first log, until it
     CHECK(address_file::from_bytes(bytes.value()).value().addresses.size() == 2);
 }
 
+TEST_CASE("a host closes its addresses to other users, also those of an older release") {
+    namespace fs = std::filesystem;
+    seeded_hosts cluster;
+    adapt::asio_host& first_run = cluster.start("a");
+    add_idle_members(first_run, {"a", "b"});
+    REQUIRE(first_run.learn("b", "127.0.0.1:7102"));
+    cluster.stop("a");
+    const std::string file = address_file::path_in(cluster.options["a"].directory);
+    const auto is_closed = [&] {
+        return (fs::status(file).permissions() & fs::perms::others_all) == fs::perms::none;
+    };
+    CHECK(is_closed());
+
+    fs::permissions(file, fs::perms::others_read, fs::perm_options::add);
+    add_idle_members(cluster.start("a"), {"a", "b"});
+    CHECK(is_closed());
+}
+
 TEST_CASE("a host opens on the port that it names, or not at all, whichever call fails") {
     const bool is_tcp_only = GENERATE(false, true);
     const std::size_t calls = test::fail_each_call([&](const test::fault_plan& plan) {

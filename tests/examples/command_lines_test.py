@@ -88,6 +88,13 @@ class Linearizable(ScriptTest):
         self.assertIn("--ignore-field result", self.run_tool("linearizable read.edn", BAD_INPUT).stderr)
         self.assertIn("read.edn: linearizable", self.run_tool("linearizable --ignore-field result read.edn").stdout)
 
+    def test_the_picture_of_a_history_is_closed_to_other_users(self):
+        self.addCleanup(os.umask, os.umask(0))
+        history = "{:process 0 :type :invoke :f :read}\n{:process 0 :type :ok :f :read :value nil}\n"
+        (self.folder / "read.edn").write_text(history)
+        self.run_tool("linearizable --svg read.svg read.edn")
+        self.assertEqual((self.folder / "read.svg").stat().st_mode & 0o777, 0o640)
+
 
 class Numbers(ScriptTest):
     def test_a_leading_zero_is_decimal(self):

@@ -27,6 +27,7 @@
 #include <vector>
 
 #include <coterie/adapt/detail/posix/descriptor.hpp>
+#include <coterie/adapt/detail/posix/private_files.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/file_system.hpp>
 
@@ -37,6 +38,8 @@ namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 /// It locks a directory by flock(2) until it is destroyed. Another process, or another posix_files, gets in_use. So
 /// does a process that opens the log while a child of fork() lives that has not started another program. File systems
 /// without locks on directories, such as NFS, are refused. Thread safety: none; each thread needs its own.
+///
+/// New files get the mode 0640 and new directories 0750, less the umask. A directory that exists keeps its mode.
 class posix_files {
 public:
     /// The functions of a file_system.
@@ -53,6 +56,8 @@ public:
     [[nodiscard]] expected<void, file_errc> rename(const std::string& from, const std::string& to);
     [[nodiscard]] expected<void, file_errc> sync(const std::string& path);
     [[nodiscard]] expected<void, file_errc> sync_directory(const std::string& directory);
+    /// Takes from other users all rights to a regular file, if this process may. It follows no link.
+    static void close_to_others(const std::string& path) noexcept { detail::close_to_others(path); }
 
 private:
     struct open_file {
@@ -126,7 +131,7 @@ struct directory_stream {
 inline expected<void, file_errc> posix_files::take_directory(const std::string& directory) {
     const auto is_it = [&](const auto& taken) { return taken.first == directory; };
     if (std::any_of(taken_.begin(), taken_.end(), is_it)) return {};
-    const bool is_new = ::mkdir(directory.c_str(), 0755) == 0;
+    const bool is_new = ::mkdir(directory.c_str(), detail::private_directory_mode) == 0;
     if (!is_new && errno != EEXIST) return unexpected(detail::file_error());
     // An earlier process may have made it and ended here, so the name of an old one is synced too.
     const detail::descriptor parent(detail::parent_of(directory), O_RDONLY | O_DIRECTORY);

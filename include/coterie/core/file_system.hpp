@@ -70,6 +70,8 @@ struct file_entry {
 /// - `sync(path)` returns when the content of a file is durable. After an error a second sync may succeed although
 ///   writes are lost: Rebello et al., "Can applications recover from fsync failures?", ATC 2020.
 /// - `sync_directory(directory)` returns when its names are durable.
+/// - `close_to_others(path)` is optional, and takes from other users their rights to a file. A log that opens calls it
+///   for each of its files.
 template <class F>
 concept file_system = requires(F& files, const std::string& path, std::uint64_t number,
                                std::span<const std::byte> data, std::span<std::byte> into) {

@@ -63,7 +63,7 @@ struct record_log_options {
     bool create = true;
     /// A secret. It prevents that somebody who fills records writes bytes that look like a frame of the log.
     hash_key key = default_hash_key();
-    /// True: `open` changes no file of an existing log. Read the records, and call `repair` if you accept them. The log of a
+    /// True: `open` changes the content of no existing log. Read the records, and call `repair` if you accept them. The log of a
     /// later program then stays as it is.
     bool defer_repair = false;
 
@@ -188,6 +188,14 @@ private:
     [[nodiscard]] std::string snapshot_path() const { return files_.path(covered_, ".snapshot"); }
     [[nodiscard]] std::string new_segment() const { return files_.path("segment.new"); }
     [[nodiscard]] std::string new_snapshot() const { return files_.path("snapshot.new"); }
+    [[nodiscard]] bool is_unfinished_file(const std::string& name) const noexcept {
+        return name == "segment.new" || name == "snapshot.new" || name == progress_.new_name;
+    }
+    [[nodiscard]] bool is_own_file(const std::string& name) const {
+        return detail::number_in(name, ".log").has_value() ||
+               detail::number_in(name, ".snapshot").has_value() || name == progress_.name ||
+               is_unfinished_file(name);
+    }
     result<reader> open(const segment& s) const {
         return reader::open(files_.files(), path(s), s.size, s.first);
     }
@@ -516,6 +524,8 @@ auto record_log<Files>::recover() -> result<void> {
     const auto found = files_.take();
     if (!found.has_value()) return unexpected(found.error());
     for (const file_entry& f : *found)
+        if (is_own_file(f.name)) files_.close_to_others(f.name);
+    for (const file_entry& f : *found)
         if (const auto first = detail::number_in(f.name, ".log"))
             segments_.push_back({.first = *first, .size = f.size, .is_inherited = true});
     std::sort(segments_.begin(), segments_.end(),
@@ -573,7 +583,7 @@ auto record_log<Files>::check_snapshots(const std::vector<file_entry>& found) ->
     std::vector<std::string>& leftovers = leftovers_.emplace();
     for (const file_entry& f : found)
         if (detail::number_in(f.name, ".snapshot").value_or(covered_) != covered_ ||
-            f.name == "segment.new" || f.name == "snapshot.new" || f.name == progress_.new_name)
+            is_unfinished_file(f.name))
             leftovers.push_back(f.name);
     return {};
 }

@@ -89,6 +89,12 @@ public:
         return *std::move(found);
     }
 
+    /// Releases up to 0.5.0 let every user read the files.
+    void close_to_others([[maybe_unused]] std::string_view name) {
+        if constexpr (requires { files_->close_to_others(directory_); })
+            files_->close_to_others(path(name));
+    }
+
     /// Makes a new file with a header. Returns: its size.
     [[nodiscard]] log_result<std::uint64_t> make(const std::string& path,
                                                  const log_file_header& header) {

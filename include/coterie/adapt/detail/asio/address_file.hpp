@@ -135,17 +135,26 @@ struct address_file {
     [[nodiscard]] bool write(const std::string& directory) const {
         posix_files files;
         const std::string path = path_in(directory);
-        const std::string draft = path + ".new";
+        const std::string draft = draft_in(directory);
         const auto removed = files.remove(draft);  // A crash may have left one.
         return (removed.has_value() || removed.error() == file_errc::not_found) &&
                files.append(draft, to_bytes()).has_value() && files.sync(draft).has_value() &&
                files.rename(draft, path).has_value() && files.sync_directory(directory).has_value();
     }
 
+    /// Releases up to 0.5.0 let every user read the file.
+    static void close_to_others(const std::string& directory) {
+        posix_files::close_to_others(path_in(directory));
+        posix_files::close_to_others(draft_in(directory));
+    }
+
     friend bool operator==(const address_file&, const address_file&) = default;
 
     [[nodiscard]] static std::string path_in(const std::string& directory) {
         return (directory + '/').append(name);
+    }
+    [[nodiscard]] static std::string draft_in(const std::string& directory) {
+        return path_in(directory) + ".new";
     }
 };
 

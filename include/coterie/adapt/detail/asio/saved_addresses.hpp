@@ -44,6 +44,7 @@ public:
     [[nodiscard]] expected<void, host_error> open(asio::thread_pool& disk, bool has_free_port) {
         if (is_open_) return {};
         const auto& options = net_.options();
+        address_file::close_to_others(options.directory);
         const auto bytes = address_file::read_bytes(options.directory);
         // Without the addresses, a node may know no other, and then acts as a cluster of one.
         if (!bytes.has_value())

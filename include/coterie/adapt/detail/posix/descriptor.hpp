@@ -5,6 +5,7 @@
 
 #include <fcntl.h>
 #include <sys/stat.h>
+#include <sys/types.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -15,6 +16,7 @@
 #include <string>
 #include <utility>
 
+#include <coterie/adapt/detail/posix/private_files.hpp>
 #include <coterie/core/detail/platform.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
@@ -31,9 +33,9 @@ auto uninterrupted(Call call) noexcept {
 class descriptor {
 public:
     explicit descriptor(int fd) noexcept : fd_(fd) {}
-    /// Opens a path, so that a program that is started later does not inherit it.
-    descriptor(const std::string& path, int flags) noexcept
-        : fd_(uninterrupted([&] { return ::open(path.c_str(), flags | O_CLOEXEC, 0644); })) {}
+    /// Opens a path, so that a program that is started later does not inherit it. `mode` is that of a new file.
+    descriptor(const std::string& path, int flags, mode_t mode = private_file_mode) noexcept
+        : fd_(uninterrupted([&] { return ::open(path.c_str(), flags | O_CLOEXEC, mode); })) {}
     descriptor(descriptor&& other) noexcept : fd_(std::exchange(other.fd_, -1)) {}
     descriptor& operator=(descriptor&& other) noexcept {
         std::swap(fd_, other.fd_);

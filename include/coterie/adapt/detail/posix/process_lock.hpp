@@ -11,6 +11,7 @@
 #include <fcntl.h>
 #include <pthread.h>
 #include <sys/stat.h>
+#include <sys/types.h>
 #include <unistd.h>
 
 #include <array>
@@ -75,6 +76,8 @@ public:
 private:
     using holder = v0::adapt::detail::lock_entry;
 
+    static constexpr mode_t shared_mode = 0644;
+
     static v0::adapt::detail::lock_table& table() noexcept {
         return v0::adapt::detail::process_locks;
     }
@@ -115,10 +118,10 @@ private:
 
     static descriptor open(const std::string& path) noexcept {
         constexpr int flags = O_CREAT | O_NOFOLLOW | O_NONBLOCK;
-        descriptor file(path, O_RDWR | flags);
+        descriptor file(path, O_RDWR | flags, shared_mode);
         if (file.is_open() || errno != EACCES) return file;
         // A process of another user may have left the file. Only NFS needs write access for a lock.
-        return {path, O_RDONLY | flags};
+        return {path, O_RDONLY | flags, shared_mode};
     }
 
     /// Joins the table with a duplicate of a locked descriptor. Requires: the table is locked.
@@ -157,7 +160,7 @@ inline lock_outcome process_lock::take(std::string path, bool is_shared) noexcep
     if (locked != lock_outcome::held) return locked;
     // Whatever the umask, the next holder must be able to open a file that this process leaves behind. This fails for
     // the file of another user, who has done it already.
-    ::fchmod(file.get(), 0644);
+    ::fchmod(file.get(), shared_mode);
     const auto opened = identity_of(file.get());
     return opened.has_value() ? share(file.get(), *opened) : lock_outcome::failed;
 }

@@ -3,7 +3,7 @@
 
 // A file layer (VFS) for one SQLite connection. It reads and writes the database and its write-ahead log through
 // `page_checksums`. It grants each lock on the database without asking, because the connection that writes has locked
-// the file for itself and its readers. All else is passed on to another layer.
+// the file for itself and its readers. It creates the database closed to other users. All else is passed on to another layer.
 //
 // Source: "The SQLite OS Interface or VFS", sqlite.org.
 
@@ -14,6 +14,7 @@
 #include <new>  // IWYU pragma: keep
 #include <string>
 
+#include <coterie/adapt/detail/sqlite/file_modes.hpp>
 #include <coterie/adapt/detail/sqlite/page_checksums.hpp>
 #include <coterie/adapt/detail/sqlite/read_ahead.hpp>
 
@@ -151,6 +152,8 @@ inline int checked_vfs::open(sqlite3_vfs* vfs, const char* name, sqlite3_file* f
     sqlite3_vfs* const below = of(vfs).below_;
     if ((flags & (SQLITE_OPEN_MAIN_DB | SQLITE_OPEN_WAL)) == 0)
         return below->xOpen(below, name, file, flags, got);
+    constexpr int new_database = SQLITE_OPEN_MAIN_DB | SQLITE_OPEN_CREATE;
+    if ((flags & new_database) == new_database) create_private_database(*below, name);
     ::new (file) open_file{.base = {nullptr},
                            .checksums = &of(vfs).checksums_,
                            .ahead = &of(vfs).ahead_,

@@ -22,6 +22,7 @@
 #include <utility>
 
 #include <coterie/adapt/detail/sqlite/connection.hpp>
+#include <coterie/adapt/detail/sqlite/file_modes.hpp>
 #include <coterie/adapt/detail/sqlite/log_format.hpp>
 #include <coterie/adapt/detail/sqlite/page_checksums.hpp>
 #include <coterie/adapt/detail/sqlite/read_ahead.hpp>
@@ -64,7 +65,7 @@ public:
     explicit sqlite_file(std::string path) : path_(std::move(path)) {}
 
     /// Locks a file and checks whose it is, or creates one. The caller then checks the rows, and calls `accept`. Until
-    /// then the file is not changed. A reader needs no `accept`.
+    /// then its content is not changed. A reader needs no `accept`.
     [[nodiscard]] outcome open(const sqlite_schema& schema, const sqlite_settings& settings);
     /// Gives a file without a version this one, and switches to the write-ahead log.
     [[nodiscard]] outcome accept(int version);
@@ -183,9 +184,15 @@ inline auto sqlite_file::open(const sqlite_schema& schema, const sqlite_settings
     checksums().start(page_bytes_, is_stamped_);
     ::sqlite3_db_release_memory(connection_.get());
     if (is_reader) return {};
-    if (version_ == 0 && !has_tables_) return create(schema);
-    if (const int result = run("BEGIN EXCLUSIVE"); result != SQLITE_OK) return fail(result);
-    return verify_tables(schema);
+    if (version_ == 0 && !has_tables_) {
+        done = create(schema);
+    } else {
+        if (const int result = run("BEGIN EXCLUSIVE"); result != SQLITE_OK) return fail(result);
+        done = verify_tables(schema);
+    }
+    // Until now it could have been the file of another application.
+    if (done.has_value()) close_database_to_others(connection_.get());
+    return done;
 }
 
 inline auto sqlite_file::connect() -> outcome {
