@@ -57,6 +57,20 @@ struct telling_transport {
     bool is_used = false;
 };
 
+/// Responds with the server that it was made for.
+struct naming_transport {
+    naming_transport(std::string name, const adapt::http_security& /*security*/)
+        : server(std::move(name)) {}
+    void use_ip_address(const std::string& ip) { server += " at " + ip; }
+    http_kind post(const http_message& /*request*/, callback<bool(std::string_view)>& take) const {
+        take(server);
+        return http_kind::answer;
+    }
+    void stop() {}
+
+    std::string server;
+};
+
 template <class Transport = telling_transport>
 struct http_caller {
     explicit http_caller(std::function<addresses(const std::string&)> look_up,
@@ -170,6 +184,46 @@ TEST_CASE("an HTTP request that could not be stopped is not sent") {
               adapt::http_kind::unreachable);
         CHECK(post() == adapt::http_kind::answer);
     }
+    server.stop();
+}
+
+TEST_CASE("With any TLS file, each transport gets https:// or no request") {
+    const auto look_up = [](const std::string& name) {
+        return addresses{name.ends_with(":443") ? "secure:443" : "other:1"};
+    };
+    using files = adapt::http_security;
+    for (const files& given :
+         {files{.authorities = "a"}, files{.certificate = "c"}, files{.key = "k"}}) {
+        http_caller<naming_transport> caller(look_up, {}, given);
+        CHECK(caller.ask("store.test:1") == "https://store.test:1 at other");
+        CHECK(caller.ask("store.test") == "https://store.test at secure");
+        CHECK(caller.ask("https://store.test:1") == "https://store.test:1 at other");
+        for (const char* plain : {"http://store.test:1", "HTTP://store.test:1"})
+            CHECK(caller.ask(plain).starts_with("expected https://"));
+    }
+    http_caller<naming_transport> without_files(look_up);
+    CHECK(without_files.ask("store.test:1") == "store.test:1 at other");
+}
+
+TEST_CASE("A transport with a TLS file sends no request as plain text") {
+    std::atomic<int> requests = 0;
+    httplib::Server server;
+    server.set_read_timeout(
+        milliseconds(100));  // It takes a TLS handshake for the start of a line.
+    server.Post("/", [&](const httplib::Request&, httplib::Response&) { ++requests; });
+    const std::string address = "127.0.0.1:" + std::to_string(server.bind_to_any_port("127.0.0.1"));
+    const std::jthread serving([&server] { server.listen_after_bind(); });
+    const auto post = [](const std::string& to, const adapt::http_security& files) {
+        callback<bool(std::string_view)> take = [](std::string_view) { return true; };
+        adapt::httplib_transport transport(to, files);
+        http_message result{.what = transport.post({.path = "/"}, take)};
+        transport.explain(result);
+        return result;
+    };
+    CHECK(post(address, {}).what == http_kind::answer);
+    CHECK(post(address, {.authorities = "missing.pem"}).is_misconfigured);
+    CHECK(post("http://" + address, {.authorities = "missing.pem"}).is_misconfigured);
+    CHECK(requests == 1);
     server.stop();
 }
 

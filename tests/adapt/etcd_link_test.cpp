@@ -304,8 +304,15 @@ TEST_CASE("Wrong addresses and TLS files are final and say what is wrong") {
                   "client's certificate");
     // The certificate is for the address of this name, and not for the name.
     check("https://localhost" + https.substr(https.rfind(':')), own, "for another host");
-    check(https.substr(https.find('1')), own, "expected https://");
+    const std::string without_scheme = https.substr(https.find('1'));
+    CHECK(test::etcd_asker(without_scheme, {.protocol = {}, .security = own}).put("a", "1").error ==
+          store_errc::none);
+    check(without_scheme, {}, "expected https://");
     check("https" + http.substr(4), own, "expected http://");
+    check(http.substr(http.find('1')), own, "expected http://, and no TLS files");
+    check(http, own, "expected https://, or no TLS files");
+    check(https, {.authorities = own.authorities, .certificate = own.certificate}, "or neither");
+    check(https, {.authorities = own.authorities, .key = own.key}, "or neither");
     check(http, {}, "--enable-grpc-gateway");
     check(http + "/v3", {}, "expected host:port");
     secure.add_user("app", {"a"});

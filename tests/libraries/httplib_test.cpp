@@ -591,7 +591,8 @@ TEST_CASE("options of an HTTP client") {
     httplib::SSLServer server(files.certificate.c_str(), files.key.c_str(),
                               files.authorities.c_str());
     server.Get("/", responding(200));
-    const std::string url = url_of(server.bind_to_any_port("127.0.0.1"), "https");
+    const int port = server.bind_to_any_port("127.0.0.1");
+    std::string url = url_of(port, "https");
     const std::jthread listener([&] { server.listen_after_bind(); });
     while (!server.is_running()) std::this_thread::yield();
     const coterie::detail::scope_exit stop([&] { server.stop(); });
@@ -618,6 +619,13 @@ TEST_CASE("options of an HTTP client") {
           httplib::Error::SSLLoadingCerts);
     CHECK(report.attempts == 1);
     CHECK_FALSE(report.may_be_done);
+
+    // A certificate means TLS.
+    url = "127.0.0.1:" + std::to_string(port);
+    CHECK(get(good.base));
+    url = url_of(port, "http");
+    CHECK(get(good.base).error() == httplib::Error::SSLLoadingCerts);
+    CHECK(report.attempts == 1);
 }
 #endif
 

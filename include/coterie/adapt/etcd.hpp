@@ -7,9 +7,9 @@
 //                        {.servers = {"etcd-1:2379", "etcd-2:2379", "etcd-3:2379"}});
 //   auto lock = c.lock("jobs/nightly");
 //
-// A server is "etcd-1:2379" or "http://etcd-1:2379", and with TLS "https://etcd-1:2379". The user needs the right to
-// read and write all keys that the program names, all below the names of its locks, and those that begin with
-// client_options::marks.
+// A server is "etcd-1:2379", "http://etcd-1:2379" or "https://etcd-1:2379". With a TLS file in the options, the first
+// form means TLS, and the second is refused. The user needs the right to read and write all keys that the program
+// names, all below the names of its locks, and those that begin with client_options::marks.
 
 #include <algorithm>
 #include <cstddef>

@@ -117,8 +117,9 @@ private:
         requires(Transport& t, const std::string& ip) { t.use_ip_address(ip); };
 
     /// Returns the name to resolve. It is empty if the server is left to the transport.
-    [[nodiscard]] static std::string name_of(const std::string& server) {
-        return takes_ip_address ? detail::http_address::parse(server).name() : "";
+    [[nodiscard]] std::string name_of(const std::string& server) const {
+        if (!takes_ip_address) return "";
+        return detail::http_address::parse(security_.address_of(server).value_or("")).name();
     }
     void run();
     [[nodiscard]] addresses resolve(const std::string& name, std::uint64_t number, held_lock& lock);
@@ -263,11 +264,17 @@ template <http_transport Transport>
 http_message http_threads<Transport>::try_address(const job& j, const std::string& address,
                                                   held_lock& lock) {
     const std::uint64_t number = j.request.number;
+    const std::optional<std::string> server = security_.address_of(j.server);
+    if (!server.has_value())
+        return {.what = http_kind::unreachable,
+                .number = number,
+                .reason = http_security::needs_https,
+                .is_misconfigured = true};
     const bool is_stream = j.request.what == http_kind::stream;
     std::unique_ptr<Transport> connection = idle_.take(j.server, address, boottime_clock::now());
     if (connection == nullptr) {
         lock.unlock();
-        connection = std::make_unique<Transport>(j.server, security_);
+        connection = std::make_unique<Transport>(*server, security_);
         if constexpr (takes_ip_address) {
             if (const auto parts = detail::split_address(address))
                 connection->use_ip_address(parts->host);

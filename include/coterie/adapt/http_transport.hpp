@@ -6,6 +6,7 @@
 
 #include <concepts>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -62,7 +63,14 @@ struct http_message {
     void append_to(std::string& out) const { out += path.empty() ? "answer" : path; }
 };
 
-/// TLS files, for servers whose addresses begin with https://.
+/// Returns a server's address with https://, or nothing if it has another scheme.
+[[nodiscard]] inline std::optional<std::string> https_address(const std::string& server) {
+    if (server.starts_with("https://")) return server;
+    if (server.find("://") != std::string::npos) return std::nullopt;
+    return "https://" + server;
+}
+
+/// TLS files. With any of them, all connections use TLS: "host:port" means https://, and http:// is refused.
 struct http_security {
     // NOLINTBEGIN(readability-redundant-member-init): or g++ warns where one is left out
     std::string
@@ -71,15 +79,24 @@ struct http_security {
     std::string certificate{};
     std::string key{};  ///< the PEM file of its private key
     // NOLINTEND(readability-redundant-member-init)
+
+    /// The reason why `address_of` returns nothing.
+    static constexpr const char* needs_https = "expected https://, or no TLS files";
+
+    /// Returns the address that a connection to a server takes, or nothing if there must be none.
+    [[nodiscard]] std::optional<std::string> address_of(const std::string& server) const {
+        if (authorities.empty() && certificate.empty() && key.empty()) return server;
+        return https_address(server);
+    }
 };
 
 /// A connection to one HTTP server. It opens when it is first needed, and again after it was lost.
 ///
-/// The server is "host:port", "http://host:port" or "https://host:port". `post(request, take)` waits for the answer,
-/// however long it takes. It calls `take(part)` for each part of the text until that returns false. It returns
-/// `answer`, `unreachable` or `lost`. Another thread may call `stop()`, also several times: then a waiting `post`
-/// returns soon. A transport may also have `explain(result)`, which adds `reason`, `status` and `is_misconfigured` to
-/// the result of its last `post`. See adapt/httplib_transport.hpp.
+/// The server is "host:port", "http://host:port" or "https://host:port". With TLS files, the library passes only the
+/// last form. `post(request, take)` waits for the answer, however long it takes. It calls `take(part)` for each part of
+/// the text until that returns false. It returns `answer`, `unreachable` or `lost`. Another thread may call `stop()`,
+/// also several times: then a waiting `post` returns soon. A transport may also have `explain(result)`, which adds
+/// `reason`, `status` and `is_misconfigured` to the result of its last `post`. See adapt/httplib_transport.hpp.
 ///
 /// If a transport has `use_ip_address(ip)`, the library resolves the server's name and calls that before the first
 /// `post`. The transport then connects to `ip`, but keeps the name for the Host header, SNI and the certificate's check.

@@ -16,6 +16,7 @@
 #include <cstdint>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -41,12 +42,12 @@ namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 /// A connection to one HTTP server, by cpp-httplib.
 ///
-/// An invalid address is `unreachable` and misconfigured. So are TLS files that cannot be read, a certificate that one
-/// side refuses, a server of another protocol, and https:// if the library was built without OpenSSL. Without
-/// `use_ip_address`, `post` asks the system's resolver, and `stop` cannot end that lookup.
+/// An invalid address is `unreachable` and misconfigured. So are TLS files that cannot be read or come with http://, a
+/// certificate that one side refuses, a server of another protocol, and TLS if the library was built without OpenSSL.
+/// Without `use_ip_address`, `post` asks the system's resolver, and `stop` cannot end that lookup.
 class httplib_transport {
 public:
-    /// Names the server. The default port is 80, or 443 with https://.
+    /// Names the server. The default port is 80, or 443 with TLS.
     httplib_transport(const std::string& server, const http_security& security);
     httplib_transport(const httplib_transport&) = delete;
     httplib_transport& operator=(const httplib_transport&) = delete;
@@ -118,7 +119,13 @@ static_assert(http_transport<httplib_transport>);
 
 inline httplib_transport::httplib_transport(const std::string& server,
                                             const http_security& security)
-    : at_(detail::http_address::parse(server)), authorities_(security.authorities) {
+    : authorities_(security.authorities) {
+    const std::optional<std::string> address = security.address_of(server);
+    if (!address.has_value()) {
+        refuse(http_security::needs_https);
+        return;
+    }
+    at_ = detail::http_address::parse(*address);
     const auto take = [this](auto client) {
         prepare(*client);
         if constexpr (requires { client->is_other_protocol; }) findings_ = client.get();
@@ -126,6 +133,8 @@ inline httplib_transport::httplib_transport(const std::string& server,
     };
     if (at_.host.empty()) {
         refuse("expected host:port, http://host:port or https://host:port");
+    } else if (security.certificate.empty() != security.key.empty()) {
+        refuse("expected a certificate and its key, or neither");  // The library would ignore it.
     } else if (!at_.is_secure) {
         take(std::make_unique<detail::httplib_client<httplib::ClientImpl>>(at_.host, at_.port));
     } else {
@@ -225,8 +234,9 @@ inline http_kind httplib_transport::diagnose(const httplib::Result& result) {
             return refuse("the server refuses the TLS handshake, or the client's certificate: " +
                           tls.text);
         if ((!at_.is_secure || error == Error::SSLConnection) && wants_other_scheme())
-            return refuse(at_.is_secure ? "the server does not use TLS: expected http://"
-                                        : "the server uses TLS: expected https://");
+            return refuse(at_.is_secure
+                              ? "the server does not use TLS: expected http://, and no TLS files"
+                              : "the server uses TLS: expected https://");
         if (findings_ != nullptr && findings_->is_other_protocol)
             return refuse("the server does not speak HTTP");
     }
