@@ -105,6 +105,13 @@ CLI::Validator no_octal_address() {
         ""};
 }
 
+CLI::Validator no_login_in_address() {
+    return {[](const std::string& text) -> std::string {
+                return text.contains('@') ? "expected no user or password in an address" : "";
+            },
+            ""};
+}
+
 CLI::Validator one_of(std::vector<std::string> words) {
     const std::string expected = any_of(words);
     return {[words = std::move(words), expected](const std::string& text) -> std::string {

@@ -46,6 +46,10 @@ template <class T>
 /// Refuses an IPv4 address with a leading zero, as in 10.0.0.010:7101, since the resolver reads that as octal.
 [[nodiscard]] CLI::Validator no_octal_address();
 
+/// Refuses an address such as http://me:password@host:1, since other users can read a command line. The error does not
+/// repeat it.
+[[nodiscard]] CLI::Validator no_login_in_address();
+
 /// Accepts these words.
 [[nodiscard]] CLI::Validator one_of(std::vector<std::string> words);
 

@@ -10,6 +10,8 @@
 
 #include <fmt/format.h>
 
+#include "common/shell.hpp"
+
 namespace examples {
 
 namespace {
@@ -55,11 +57,7 @@ bool fits_width(const std::string& text) {
     return true;
 }
 
-bool needs_quotes(std::string_view path) {
-    constexpr std::string_view plain =
-        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-./";
-    return path.find_first_not_of(plain) != std::string_view::npos;
-}
+bool needs_quotes(std::string_view path) { return !path.empty() && shell_path(path) != path; }
 
 /// How a program was called: build/bin/coterie-id has the folder "build/bin/" and the prefix "coterie-".
 struct invocation {

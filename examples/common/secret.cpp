@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "common/file.hpp"
+#include "common/shell.hpp"
 #include "common/text_input.hpp"
 
 namespace examples {
@@ -77,8 +78,9 @@ std::expected<std::string, std::string> read_secret(const std::string& option,
     if (text->find_first_not_of(" \t\r\n") == std::string::npos)
         return std::unexpected(name + ": the file is empty; expected a secret");
     if (is_exposed(path))
-        return std::unexpected(name + ": the file is world-readable; chmod 600 " + path +
-                               ", mount it with defaultMode 0440, or set " + allow_readable + "=1");
+        return std::unexpected(name + ": the file is world-readable; chmod 600 " +
+                               shell_path(path) + ", mount it with defaultMode 0440, or set " +
+                               allow_readable + "=1");
     return *std::move(text);
 }
 

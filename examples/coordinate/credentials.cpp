@@ -12,6 +12,8 @@
 #include <system_error>
 #include <utility>
 
+#include <coterie/adapt/http_transport.hpp>
+
 #include "common/file.hpp"
 #include "common/secret.hpp"
 #include "coordinate/store.hpp"
@@ -38,8 +40,7 @@ std::expected<std::string, std::string> read_password_file(const std::string& pa
     const bool is_path = path.starts_with('/') || std::filesystem::exists(path, error) ||
                          std::filesystem::exists(std::filesystem::path(path).parent_path(), error);
     if (is_path) return examples::read_password(path);
-    return std::unexpected(
-        "--password: no such file; expected a file that has the password, or --user NAME:PASSWORD");
+    return std::unexpected("--password: no such file; expected a file that has the password");
 }
 
 /// Reads a variable as etcdctl reads a boolean. Errors: it is neither true nor false.
@@ -96,11 +97,16 @@ std::expected<void, std::string> read_user(const store_arguments& a, store_addre
     if (at.kind == "raft")
         return std::unexpected("--user " + user.value.substr(0, colon) +
                                ": expected --key FILE instead, with --raft");
-    // As with etcdctl, a name may have a colon if the password is given beside it, by the same means.
+    if (a.user.contains(':'))
+        return std::unexpected(
+            std::string("--user: expected only a name, since other users can read a command line; "
+                        "give the password by --password FILE") +
+            (is_etcd ? " or ETCDCTL_PASSWORD" : ""));
+    // As with etcdctl, the name in ETCDCTL_USER may have a colon if ETCDCTL_PASSWORD is set.
     const std::string variable = is_etcd ? a.variable("ETCDCTL_PASSWORD") : "";
-    const bool is_whole = a.user.empty() ? !variable.empty() : !a.password_file.empty();
+    const bool is_whole = colon == std::string::npos || !variable.empty();
     at.user = is_whole ? user.value : user.value.substr(0, colon);
-    at.password = is_whole || colon == std::string::npos ? variable : user.value.substr(colon + 1);
+    at.password = is_whole ? variable : user.value.substr(colon + 1);
     if (!a.password_file.empty()) {
         auto password = read_password_file(a.password_file);
         if (!password.has_value()) return std::unexpected(std::move(password.error()));
@@ -131,11 +137,12 @@ std::expected<void, std::string> read_tls(const store_arguments& a, store_addres
 
     const auto may_be_plain = read_switch(a, "ETCDCTL_INSECURE_TRANSPORT", true);
     if (!may_be_plain.has_value()) return std::unexpected(may_be_plain.error());
-    const bool needs_tls = !*may_be_plain || !authorities.value.empty() || !key.value.empty();
     for (std::string& server : at.servers) {
-        if (needs_tls && is_plain(server))
+        auto address =
+            *may_be_plain ? at.tls.address_of(server) : coterie::adapt::https_address(server);
+        if (!address.has_value())
             return std::unexpected(server + ": expected https://, since TLS is asked for");
-        if (needs_tls && !server.contains("://")) server.insert(0, "https://");
+        server = *std::move(address);
     }
     if (std::ranges::none_of(
             at.servers, [](const std::string& server) { return server.starts_with("https://"); }))

@@ -15,7 +15,7 @@ namespace coordinate {
 [[nodiscard]] std::expected<void, std::string> read_user(const store_arguments& a,
                                                          store_address& at);
 
-/// Fills in the TLS files of etcd. If there are any, servers without a scheme get https://, as with etcdctl. Errors: a
+/// Fills in the TLS files of etcd. Each server gets the address that the link will take. Errors: a
 /// line that names the option or the variable.
 [[nodiscard]] std::expected<void, std::string> read_tls(const store_arguments& a,
                                                         store_address& at);

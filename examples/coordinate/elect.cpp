@@ -21,6 +21,7 @@
 
 #include "common/help.hpp"
 #include "common/program.hpp"
+#include "common/shell.hpp"
 #include "common/text_input.hpp"
 #include "coordinate/acquire.hpp"
 #include "coordinate/connection.hpp"
@@ -114,7 +115,8 @@ int campaign(const election_request& asked, const common_arguments& common,
 int elect(const election_request& asked, const common_arguments& common) {
     if (!asked.stray.empty())
         return fail(fmt::format("{}: expected -- before the program, as coordinate elect {} -- {}",
-                                asked.stray.front(), asked.name, asked.stray.front()),
+                                asked.stray.front(), examples::shell_word(asked.name),
+                                examples::shell_word(asked.stray.front())),
                     bad_input);
     if (!is_lock_name(asked.name))
         return fail(fmt::format("elect {}: expected a name, as jobs/leader, that does not end in / "

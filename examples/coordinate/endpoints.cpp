@@ -76,9 +76,8 @@ std::expected<endpoints, std::string> parse_endpoints(std::string_view kind,
     const std::size_t slash =
         kind == "zookeeper" && !list.contains("://") ? list.find('/') : list.npos;
     list = list.substr(0, slash);
-    // What stands before the @ may be a password, so it is not repeated.
-    if (list.contains('@'))
-        return std::unexpected("...@: expected no user or password in an address; give --user");
+    if (const std::string bad = examples::no_login_in_address()(std::string(list)); !bad.empty())
+        return std::unexpected("...@: " + bad + "; give --user");
     if (slash != list.npos) found.chroot = all.substr(slash);
     if (found.chroot.ends_with('/')) found.chroot.pop_back();
     if (!is_chroot(found.chroot))

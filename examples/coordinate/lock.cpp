@@ -14,6 +14,7 @@
 #include "common/arguments.hpp"
 #include "common/help.hpp"
 #include "common/program.hpp"
+#include "common/shell.hpp"
 #include "coordinate/acquire.hpp"
 #include "coordinate/connection.hpp"
 #include "coordinate/guard.hpp"
@@ -38,11 +39,12 @@ struct lock_request {
 int lock(const lock_request& asked, const common_arguments& common) {
     if (!asked.stray.empty())
         return fail(fmt::format("{}: expected -- before the program, as coordinate lock {} -- {}",
-                                asked.stray.front(), asked.name, asked.stray.front()),
+                                asked.stray.front(), examples::shell_word(asked.name),
+                                examples::shell_word(asked.stray.front())),
                     bad_input);
     if (!common.has_command)
         return fail(fmt::format("expected a program to run, as coordinate lock {} -- ./backup.sh",
-                                asked.name),
+                                examples::shell_word(asked.name)),
                     bad_input);
     if (!is_lock_name(asked.name))
         return fail(fmt::format("lock {}: expected a name, as jobs/nightly, that does not end in / "

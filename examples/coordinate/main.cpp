@@ -42,8 +42,7 @@ void add_store_arguments(CLI::App& app, coordinate::store_arguments& into) {
         ->default_str("$COORDINATE_ZOOKEEPER");
     add_servers("--raft", into.raft, "--coordination addresses of the nodes of kv")
         ->default_str("$COORDINATE_RAFT");
-    add("--user", into.user, "NAME", "user name, or NAME:PASSWORD")
-        ->default_str("none, or $ETCDCTL_USER for etcd");
+    add("--user", into.user, "NAME", "user name")->default_str("none, or $ETCDCTL_USER for etcd");
     add("--password", into.password_file, "FILE", "file of up to 1 MiB with the password of --user")
         ->default_str("none, or the password in $ETCDCTL_PASSWORD for etcd");
     add("--cacert", into.cacert_file, "FILE",
@@ -90,8 +89,7 @@ int run(int argc, char** argv) {
              "TLS to kv needs --cacert, --cert and --key. Server certificates are always verified, "
              "and a private key must have no passphrase.\n"
              "A key or a password is read only once. Its file must not be world-readable, "
-             "unless COTERIE_ALLOW_READABLE_SECRETS is 1. Other local users can read a password in "
-             "--user.\n"
+             "unless COTERIE_ALLOW_READABLE_SECRETS is 1.\n"
              "The example starts kv in the background, and prints the fencing token of a lock.",
          .example =
              "kv --name locks --coordination 127.0.0.1:7201 &\n"

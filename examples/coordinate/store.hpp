@@ -20,7 +20,7 @@ namespace coordinate {
 struct store_arguments {
     // NOLINTBEGIN(readability-redundant-member-init): or g++ warns where one is left out
     std::vector<std::string> etcd{}, zookeeper{}, raft{};  ///< see coordinate/endpoints.hpp
-    std::string user{};                                    ///< NAME or NAME:PASSWORD
+    std::string user{};                                    ///< only a name
     std::string password_file{};
     std::string key_file{};
     std::string cacert_file{};

@@ -26,6 +26,7 @@
 #include "common/arguments.hpp"
 #include "common/help.hpp"
 #include "common/program.hpp"
+#include "common/shell.hpp"
 #include "coordinate/acquire.hpp"
 #include "coordinate/connection.hpp"
 #include "coordinate/guard.hpp"
@@ -125,7 +126,7 @@ int use_id(const coterie::adapt::holding& held, bool has_command, runner& run) {
 int claim(const worker_request& asked, const common_arguments& common) {
     if (!asked.stray.empty())
         return fail(fmt::format("{}: expected -- before the program, as coordinate worker-id -- {}",
-                                asked.stray.front(), asked.stray.front()),
+                                asked.stray.front(), examples::shell_word(asked.stray.front())),
                     bad_input);
     if (!is_lock_name(asked.folder))
         return fail(fmt::format("--of {}: expected a name, as workers",

@@ -7,12 +7,13 @@
 
 #include <coterie/check/recorded_error.hpp>
 
+#include "common/shell.hpp"
+
 namespace linearizable_tool {
 
 [[nodiscard]] inline std::string advice(const coterie::check::recorded_error& error) {
     using enum coterie::check::recorded_errc;
-    std::string field = error.field;
-    if (field.find_first_of(" $&;|<>()*?#") != std::string::npos) field = "'" + field + "'";
+    const std::string field = *error.field == '\0' ? "" : examples::shell_word(error.field);
     const std::string ignore =
         "if the lines are in order, pass --ignore-field " + (field.empty() ? "time" : field);
     switch (error.code) {

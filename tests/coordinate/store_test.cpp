@@ -102,21 +102,30 @@ TEST_CASE("A user is written as for etcdctl") {
     const auto login = [](const char* user, const variables& set) {
         return login_of({.etcd = {"a:1"}, .user = user, .environment = set});
     };
-    CHECK(login("me:a:b", {}) == "me a:b");
-    CHECK(login("", {{"ETCDCTL_USER", "me:a"}}) == "me a");
+    CHECK(login("", {{"ETCDCTL_USER", "me:a:b"}}) == "me a:b");
     CHECK(login("", {{"ETCDCTL_USER", "m:e"}, {"ETCDCTL_PASSWORD", "b"}}) == "m:e b");
     CHECK(login("me", {{"ETCDCTL_PASSWORD", "b"}}) == "me b");
-    CHECK(login("me:a", {{"ETCDCTL_USER", "root"}, {"ETCDCTL_PASSWORD", "b"}}) == "me a");
+    CHECK(login("me", {{"ETCDCTL_USER", "root:a"}, {"ETCDCTL_PASSWORD", "b"}}) == "me b");
     CHECK(login("", {{"ETCDCTL_PASSWORD", "b"}}) == " ");
     CHECK(login("", {{"ETCDCTL_USER", "me"}}) == "ETCDCTL_USER: requires ETCDCTL_PASSWORD");
 }
 
+TEST_CASE("A password in --user is refused, with the other ways to give it") {
+    CHECK(error_of({.etcd = {"a:1"}, .user = "me:a"})
+              .ends_with("--password FILE or ETCDCTL_PASSWORD"));
+    CHECK(error_of({.zookeeper = {"a:1"}, .user = "me:a"}).ends_with("--password FILE"));
+    CHECK_FALSE(error_of({.etcd = {"a:1"}, .user = "me", .password_file = "a"}).contains("--user"));
+}
+
 TEST_CASE("No error repeats a password") {
-    for (const store_arguments& a : {store_arguments{.raft = {"a:1"}, .user = "me:secret"},
-                                     {.etcd = {"a:1"}, .user = ":secret"},
-                                     {.etcd = {"a:1"}, .user = "me", .password_file = "secret"},
-                                     {.etcd = {"https://me:secret@a:1"}},
-                                     {.zookeeper = {"me:secret@a:1"}}}) {
+    for (const store_arguments& a :
+         {store_arguments{.raft = {"a:1"}, .user = "me:secret"},
+          {.etcd = {"a:1"}, .user = "me:secret"},
+          {.etcd = {"a:1"}, .user = "me:secret", .password_file = "/p"},
+          {.etcd = {"a:1"}, .environment = {{"ETCDCTL_USER", ":secret"}}},
+          {.etcd = {"a:1"}, .user = "me", .password_file = "secret"},
+          {.etcd = {"https://me:secret@a:1"}},
+          {.zookeeper = {"me:secret@a:1"}}}) {
         CHECK(error_of(a).contains("expected"));
         CHECK_FALSE(error_of(a).contains("secret"));
     }

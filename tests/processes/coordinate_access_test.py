@@ -2,6 +2,7 @@
 """examples/coordinate reaches an etcd with TLS or with users by the options and the variables of etcdctl."""
 
 import shutil
+import tempfile
 import unittest
 
 from coordinate_stores import COORDINATE, Etcd, StoreTest, run, until
@@ -20,6 +21,13 @@ class Access(StoreTest):
                              "-nodes", "-subj", f"/O={name}", "-addext", "subjectAltName=IP:127.0.0.1",
                              "-keyout", key, "-out", certificate), 0)
         return certificate, key
+
+    def login(self, user, password):
+        """Returns the options of a user, whose password is in a new file."""
+        descriptor, file = tempfile.mkstemp(dir=self.folder)
+        with open(descriptor, "w", encoding="utf-8") as stream:
+            stream.write(password)
+        return "--user", user, "--password", file
 
     def test_tls(self):
         certificate, key = self.make_certificate("own")
@@ -43,7 +51,7 @@ class Access(StoreTest):
         for line in ("user add root:other", f"user add app:{password}", "role add app", "user grant-role app app",
                      "role grant-permission app --prefix readwrite app/", "auth enable"):
             etcd.control(*line.split())
-        user, marks = ("--user", f"app:{password}"), ("--marks", "app/clients/")
+        user, marks = self.login("app", password), ("--marks", "app/clients/")
         self.assert_ends(self.call(*user, *marks, *LOCK), 0, "ran")
         self.assert_ends(self.call(*LOCK, ETCDCTL_USER="app", ETCDCTL_PASSWORD=password, COORDINATE_MARKS="app/c"), 0)
         file = self.folder / "password"
@@ -54,7 +62,7 @@ class Access(StoreTest):
                 self.assert_ends(self.call("--user", "app", "--password", file, *marks, *LOCK), 0, "ran")
 
         for words in (("lock", "app/a"), ("elect", "app/a"), ("worker-id", "--of", "app/ids")):
-            for options, hint in ((user, "--marks"), (("--user", "app:sécret:2", *marks), "authentication failed")):
+            for options, hint in ((user, "--marks"), ((*self.login("app", "sécret:2"), *marks), "authentication failed")):
                 end = self.call(*options, *words, "--", "true")
                 for text in ("permission denied by the store", hint):
                     self.assert_ends(end, 1, text)
@@ -65,8 +73,8 @@ class Access(StoreTest):
         for line in ("user add root:other", "user add app:word", "role add app", "user grant-role app app",
                      "role grant-permission app --prefix readwrite app/", "put app/limits/mails old", "auth enable"):
             etcd.control(*line.split())
-        root, app = ("--user", "root:other"), ("--user", "app:word", "--marks", "app/clients/")
-        holder = self.start(*root, "elect", "app/job").says("leads in term")
+        root, app = ("--user", "root:other"), (*self.login("app", "word"), "--marks", "app/clients/")
+        holder = self.start(*self.login("root", "other"), "elect", "app/job").says("leads in term")
         watch = self.start(*app, "config", "watch", "app/limits/").says("old")
         waiter = self.start(*app, "lock", "app/job", "--", "echo", "ran").says("; waiting")
         list_queue = (*root, "get", "--prefix", "--keys-only", "app/job/")

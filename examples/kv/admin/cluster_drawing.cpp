@@ -15,6 +15,7 @@
 #include <coterie/placement/hash_ring.hpp>
 #include <coterie/placement/token.hpp>
 
+#include "common/shell.hpp"
 #include "kv/admin/cluster_view.hpp"
 #include "kv/admin/raft_view.hpp"
 #include "kv/engines/clock_watch.hpp"
@@ -323,7 +324,7 @@ std::string draw_dynamo(const node_view& one, std::vector<node_view> nodes) {
     for (const node_view& node : nodes)
         if (node.number("store_refused") > 0)
             text += fmt::format("{} refuses its keys; kv ready --at {} says why\n", node.name,
-                                node.clients);
+                                examples::shell_word(node.clients));
     if (hints > 0) text += "hints are writes that a node keeps for an unreachable replica\n";
     if (missing > 0)
         text +=

@@ -27,6 +27,7 @@
 #include "common/help.hpp"
 #include "common/program.hpp"
 #include "common/secret.hpp"
+#include "common/shell.hpp"
 #include "common/text_input.hpp"
 #include "kv/admin/cluster_view.hpp"
 #include "kv/admin/health.hpp"
@@ -303,11 +304,11 @@ int change_members(const cluster_address& cluster, member_order order, const std
                 waits.wait_for(name + " does not respond");
                 continue;
             }
-            return fail(
-                fmt::format("{}: expected a node that runs; {}", name,
-                            order == member_order::add
-                                ? fmt::format("start it by kv --name {} --join HOST:PORT", name)
-                                : "kv status lists them"));
+            return fail(fmt::format("{}: expected a node that runs; {}", name,
+                                    order == member_order::add
+                                        ? fmt::format("start it by kv --name {} --join HOST:PORT",
+                                                      examples::shell_word(name))
+                                        : "kv status lists them"));
         }
         if (is_done && order == member_order::add && view->is_member(name)) {
             // A node applies nothing while it gets a snapshot.
@@ -389,8 +390,8 @@ std::string find_reason_not_to_force(const raft_view& view, const std::string& n
         if (const node_view* const other = view.find(member);
             other != nullptr && !raft_view::have_two_histories(*node, *other) &&
             end_of_log(*other) > end_of_log(*node))
-            return fmt::format("{0} has a later log than {1}; expected kv members force {0}",
-                               member, name);
+            return fmt::format("{} has a later log than {}; expected kv members force {}", member,
+                               name, examples::shell_word(member));
     return {};
 }
 
@@ -431,6 +432,7 @@ void add_cluster_arguments(CLI::App& command, cluster_arguments& into) {
         ->delimiter(',')
         ->allow_extra_args(false)
         ->type_name("HOST:PORT")
+        ->check(examples::no_login_in_address())
         ->check(examples::no_octal_address())
         ->check(examples::not_empty());
     command

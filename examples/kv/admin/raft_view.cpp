@@ -11,6 +11,7 @@
 
 #include <fmt/format.h>
 
+#include "common/shell.hpp"
 #include "kv/admin/cluster_view.hpp"
 #include "kv/engines/name_list.hpp"
 #include "kv/engines/raft/founding_state.hpp"
@@ -139,7 +140,8 @@ std::string raft_view::find_needed_full_disk(const name_list& voters) const {
 
 std::string raft_view::replace_folder(const std::string& name) const {
     return "start it with an empty folder and --join; " +
-           (is_member(name) ? replace_orders(name) : "kv members add " + name);
+           (is_member(name) ? replace_orders(name)
+                            : "kv members add " + examples::shell_word(name));
 }
 
 std::string raft_view::find_obstacle(const std::string& name) const {

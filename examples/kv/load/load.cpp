@@ -339,7 +339,7 @@ int run_load(load_options options, const std::vector<load_type>& types) {
     show_table(sum, all, took.count());
     std::fflush(stdout);
     if (!options.history.empty()) {
-        if (!examples::try_write_file(options.history, history_text(sum.records))) {
+        if (!examples::try_write_private_file(options.history, history_text(sum.records))) {
             return fail("--history " + options.history + ": cannot be written");
         }
     }
@@ -368,6 +368,7 @@ void add_load(CLI::App& app, tool& chosen) {
 #ifdef KV_HAS_HTTP
     add("--etcd", o.etcd, "URL", "etcd servers to use instead, as http://127.0.0.1:2379")
         ->default_str("none")
+        ->check(examples::no_login_in_address())
         ->check(examples::no_octal_address())
         ->delimiter(',')
         ->allow_extra_args(false);
