@@ -4,7 +4,6 @@
 // Who may use the files that a test has made.
 
 #include <sys/stat.h>
-#include <sys/types.h>
 
 #include <filesystem>
 #include <map>

@@ -61,8 +61,9 @@ class Access(StoreTest):
                 file.write_bytes(data)
                 self.assert_ends(self.call("--user", "app", "--password", file, *marks, *LOCK), 0, "ran")
 
+        stranger = self.login("app", "sécret:2")
         for words in (("lock", "app/a"), ("elect", "app/a"), ("worker-id", "--of", "app/ids")):
-            for options, hint in ((user, "--marks"), ((*self.login("app", "sécret:2"), *marks), "authentication failed")):
+            for options, hint in ((user, "--marks"), ((*stranger, *marks), "authentication failed")):
                 end = self.call(*options, *words, "--", "true")
                 for text in ("permission denied by the store", hint):
                     self.assert_ends(end, 1, text)
