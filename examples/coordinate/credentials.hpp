@@ -20,7 +20,7 @@ namespace coordinate {
 [[nodiscard]] std::expected<void, std::string> read_tls(const store_arguments& a,
                                                         store_address& at);
 
-/// Fills in the TLS files for kv, or else its cluster key. Errors: a line that names the option.
+/// Fills in the TLS files for kv, or else its shared key. Errors: a line that names the option.
 [[nodiscard]] std::expected<void, std::string> read_raft_secrets(const store_arguments& a,
                                                                  store_address& at);
 

@@ -238,12 +238,14 @@ void add_node_arguments(CLI::App& app, node_arguments& into) {
         "initial members, the same on each node: a,b,c on this machine, or "
         "a=HOST:PORT,b=HOST:PORT,...")
         ->default_str("this node alone")
+        ->check(examples::no_login_in_address())
         ->check(examples::no_octal_address())
         ->delimiter(',')
         ->allow_extra_args(false);
     add(node, "--join", into.join, "HOST:PORT",
         "instead of --nodes, the peer address of a running Raft node; then run `kv members add`")
         ->default_str("none")
+        ->check(examples::no_login_in_address())
         ->check(examples::no_octal_address())
         ->delimiter(',')
         ->allow_extra_args(false);
@@ -269,6 +271,7 @@ void add_node_arguments(CLI::App& app, node_arguments& into) {
         ->default_str(
             "127.0.0.1:6379, with 6380 for the second node of a,b,c and so on, or a free port with "
             "--join")
+        ->check(examples::no_login_in_address())
         ->check(examples::no_octal_address());
     add(network, "--password", into.password_file, "FILE",
         "file of up to 1 MiB with the password for clients, which is required beyond loopback")
@@ -276,9 +279,11 @@ void add_node_arguments(CLI::App& app, node_arguments& into) {
     add(network, "--listen", into.listen, "HOST:PORT", "address to listen on for peers")
         ->default_str(
             "its address in --nodes, with ports from 7101 for a,b,c, or a free port with --join")
+        ->check(examples::no_login_in_address())
         ->check(examples::no_octal_address());
     add(network, "--advertise", into.advertise, "HOST:PORT", "address that peers use for this node")
         ->default_str("its address in --nodes, or that of --listen")
+        ->check(examples::no_login_in_address())
         ->check(examples::no_octal_address());
     add(network, "--key", into.key_file, "FILE",
         "file of up to 1 MiB with the key of the nodes; beyond loopback or with --password, this "
@@ -314,6 +319,7 @@ void add_node_arguments(CLI::App& app, node_arguments& into) {
     add(raft, "--coordination", into.coordination, "HOST:PORT",
         "address of the service for locks, leases and elections, which `coordinate --raft` uses")
         ->default_str("none")
+        ->check(examples::no_login_in_address())
         ->check(examples::no_octal_address());
     add(raft, "--coordination-key", into.coordination_key_file, "FILE",
         "file of up to 1 MiB with the key of lock clients, which does not let them run a node")

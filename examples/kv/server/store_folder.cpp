@@ -24,6 +24,7 @@
 #include <coterie/adapt/detail/posix/descriptor.hpp>
 
 #include "common/file.hpp"
+#include "common/shell.hpp"
 #include "kv/engines/raft/founding_state.hpp"
 #include "kv/server/folder_entries.hpp"
 #include "kv/server/folder_format.hpp"
@@ -67,8 +68,9 @@ std::expected<void, std::string> check_cluster(const node_options& options) {
         (options.engine == "raft" || stored_engine(options.store) != "dynamo");
     if (takes_any_name || stored == options.former_cluster)
         return replace_file(path, options.cluster + '\n');
+    const std::string word = examples::shell_word(stored);
     return std::unexpected("its data belong to the cluster " + stored + "; expected --cluster " +
-                           stored + ", or --rename-from " + stored + " to rename that cluster");
+                           word + ", or --rename-from " + word + " to rename that cluster");
 }
 
 }  // namespace
