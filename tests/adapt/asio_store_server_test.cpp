@@ -50,6 +50,7 @@
 #include "support/thread_bench.hpp"
 
 #include "adapt/asio_peers.hpp"
+#include "adapt/blocked_watches.hpp"
 #include "adapt/frame.hpp"
 #include "adapt/link_asker.hpp"
 #include "adapt/served_store.hpp"
@@ -482,4 +483,10 @@ TEST_CASE("A question that no store takes is refused by the link") {
     check_refusal(client.ask(store.address(), std::move(many)), store_errc::too_large, "4 MiB");
     CHECK(client.ask(store.address(), put_value("k", "v")).error == store_errc::none);
     CHECK(client.wait_for(waiting).keys.size() == 1);
+}
+
+TEST_CASE("Watches on a store server hold at most max_backlog_bytes each") {
+    const test::served_store store;
+    test::check_backlog_limit([] { return std::make_unique<adapt::server_link>(); },
+                              {.servers = {store.address()}});
 }

@@ -2,6 +2,7 @@
 
 // Handlers and stop callbacks that block or throw delay no renewal and no other signal.
 
+#include <array>
 #include <atomic>
 #include <chrono>
 #include <cstddef>
@@ -27,6 +28,7 @@
 #include <coterie/coordination/transaction.hpp>
 #include <coterie/core/clock.hpp>
 
+#include "adapt/blocked_watches.hpp"
 #include "adapt/faulty_link.hpp"
 #include "adapt/lasting_service.hpp"
 #include "core/child.hpp"
@@ -63,6 +65,33 @@ public:
 private:
     std::atomic<int> arrivals_ = 0;
     std::atomic<bool> is_open_ = false;
+};
+
+/// The queue of three watches, behind a handler that blocks.
+struct blocked_queue {
+    using handler = adapt::detail::watch_handler;
+
+    explicit blocked_queue(std::size_t max_backlog_bytes)
+        : thread(max_backlog_bytes, [this](std::uint64_t watch, adapt::detail::watch_order order) {
+              ++(order == adapt::detail::watch_order::pause ? pauses : lists.at(watch));
+          }) {
+        for (auto& h : handlers)
+            h = std::make_shared<handler>([this](const client_event& e) { told.push_back(e); });
+        thread.post(std::make_shared<handler>([this](const client_event&) { blocked.pass(); }),
+                    {.what = client_event::listed});
+        CHECK(blocked.is_reached_by(1));
+    }
+    void post(std::size_t watch, client_event e) {
+        e.number = watch;
+        thread.post(handlers.at(watch), e);
+    }
+
+    gate blocked;
+    std::vector<client_event> told;
+    std::atomic<int> pauses = 0;
+    std::array<std::atomic<int>, 3> lists{};
+    std::array<std::shared_ptr<handler>, 3> handlers;
+    adapt::detail::handler_thread thread;
 };
 
 void set(coordinator& c, const std::string& key, const std::string& value) {
@@ -285,26 +314,44 @@ TEST_CASE("a handler that is too far behind gets all keys in place of the change
     CHECK(copy.find("s/early") != nullptr);
 }
 
+TEST_CASE("watches behind a blocked handler hold at most max_backlog_bytes each", "[concurrent]") {
+    adapt::memory_store store;
+    test::check_backlog_limit([&] { return store.connect(); });
+}
+
 TEST_CASE("a list in the place of a dropped one still tells of the restore", "[concurrent]") {
-    gate blocked;
-    std::vector<client_event> told;
-    const auto handler = std::make_shared<adapt::detail::watch_handler>([&](const client_event& e) {
-        blocked.pass();
-        told.push_back(e);
-    });
-    adapt::detail::handler_thread thread(1);
-    CHECK(thread.post(handler, {.what = client_event::listed, .revision = 9}));
-    CHECK(blocked.is_reached_by(1));
-    CHECK(thread.post(handler, {.what = client_event::listed, .revision = 2, .is_restored = true}));
-    CHECK(thread.post(handler, {.what = client_event::changed, .revision = 3}));
-    CHECK_FALSE(thread.post(handler, {.what = client_event::changed, .revision = 4}));
-    CHECK(thread.post(handler, {.what = client_event::changed, .revision = 5}));
-    CHECK(thread.post(handler, {.what = client_event::listed, .revision = 6}));
-    blocked.open();
-    thread.stop();
-    CHECK(told == std::vector<client_event>{
-                      {.what = client_event::listed, .revision = 9},
-                      {.what = client_event::listed, .revision = 6, .is_restored = true}});
+    blocked_queue queue(1);
+    queue.post(0, {.what = client_event::listed, .revision = 9});
+    queue.post(0, {.what = client_event::listed, .revision = 2, .is_restored = true});
+    queue.post(0, {.what = client_event::changed, .revision = 3});
+    queue.blocked.open();
+    CHECK(comes_true([&] { return queue.lists[0] == 1; }));
+    queue.post(0, {.what = client_event::changed, .revision = 4});
+    queue.post(0, {.what = client_event::listed, .revision = 6});
+    queue.thread.stop();
+    CHECK(queue.told == std::vector<client_event>{
+                            {.what = client_event::listed, .revision = 9},
+                            {.what = client_event::listed, .revision = 6, .is_restored = true}});
+}
+
+TEST_CASE("paused watches list in turn, and one without a response holds up no other",
+          "[concurrent]") {
+    blocked_queue queue(1);
+    for (std::size_t watch = 0; watch < queue.lists.size(); ++watch)
+        for (int i = 0; i < 2; ++i) queue.post(watch, {.what = client_event::changed});
+    CHECK(queue.pauses == 3);
+    CHECK(std::accumulate(queue.lists.begin(), queue.lists.end(), 0) == 0);
+
+    queue.blocked.open();
+    CHECK(comes_true([&] { return queue.lists[0] == 1; }));
+    queue.post(0, {.what = client_event::released, .is_last = true});
+    // The store never lists the second one.
+    CHECK(comes_true([&] { return queue.lists[2] == 1; }));
+    queue.post(2, {.what = client_event::listed});
+    queue.thread.stop();
+    CHECK(queue.lists[1] == 1);
+    CHECK(queue.told == std::vector<client_event>{{.what = client_event::released, .is_last = true},
+                                                  {.what = client_event::listed, .number = 2}});
 }
 
 TEST_CASE("destroying a coordinator in its own handler names the cause") {

@@ -21,6 +21,7 @@
 #include <coterie/coordination/request.hpp>
 #include <coterie/coordination/transaction.hpp>
 
+#include "adapt/blocked_watches.hpp"
 #include "adapt/etcd_proxy.hpp"
 #include "adapt/etcd_servers.hpp"
 #include "adapt/faulty_link.hpp"
@@ -249,6 +250,13 @@ TEST_CASE("Users with rights on their own prefixes share one etcd") {
     mail.add("default");
     CHECK(mail.wait_for("default", mail.lock("default", "mail/door"), event::failed)
               .reason.contains("coterie/clients/"));
+}
+
+TEST_CASE("Watches on etcd hold at most max_backlog_bytes each") {
+    if (!test::has_programs({"etcd"})) return;
+    const test::etcd_servers etcd(1);
+    test::check_backlog_limit([] { return std::make_unique<adapt::etcd_link>(); },
+                              {.servers = etcd.addresses()});
 }
 
 TEST_CASE("A service on etcd is current again after faults that pass", "[concurrent]") {

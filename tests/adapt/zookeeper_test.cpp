@@ -17,6 +17,7 @@
 #include <coterie/coordination/transaction.hpp>
 #include <coterie/core/clock.hpp>
 
+#include "adapt/blocked_watches.hpp"
 #include "adapt/faulty_link.hpp"
 #include "adapt/lasting_service.hpp"
 #include "adapt/zookeeper_asker.hpp"
@@ -248,6 +249,15 @@ TEST_CASE("Worker ids, elections and registrations work in ZooKeeper", "[concurr
     CHECK(b.lock("leader").has_value());
     CHECK_FALSE(a.commit_while(*lock, {.then = {put("written", "late")}}).has_value());
     CHECK(names_of("written") == "written=by a ");
+}
+
+TEST_CASE("Watches on ZooKeeper hold at most max_backlog_bytes each") {
+    if (!test::zookeeper_servers::are_installed()) return;
+    const test::zookeeper_servers servers(1);
+    test::check_backlog_limit([&] {
+        return std::make_unique<adapt::zookeeper_link>(
+            adapt::zookeeper_options{.servers = servers.names()});
+    });
 }
 
 TEST_CASE("A service on ZooKeeper is current again after faults that pass", "[concurrent]") {

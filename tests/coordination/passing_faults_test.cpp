@@ -147,6 +147,23 @@ TEST_CASE("a watch that is behind can be ended") {
     CHECK(s.client.status().requests == requests);
 }
 
+TEST_CASE("a paused watch asks for nothing until it lists again") {
+    scripted_store s;
+    const auto watch = s.call(&client::watch, all_below("limits/"), std::uint64_t{0});
+    s.pause_watch(watch);
+    const std::uint64_t requests = s.client.status().requests;
+    s.change(put("limits/calls", "7"));
+    s.run_for(minutes(2));
+    CHECK(s.client.status().requests == requests);
+    CHECK(s.last(watch).keys.empty());
+
+    s.list_again(watch);
+    CHECK(s.last(watch).what == coordination::client_event::listed);
+    CHECK(s.last(watch).keys.size() == 1);
+    s.change(put("limits/mails", "1"));
+    CHECK(s.last(watch).what == coordination::client_event::changed);
+}
+
 TEST_CASE("a configuration takes no change before it has all keys") {
     scripted_store s;
     s.change(put("limits/calls", "7"));

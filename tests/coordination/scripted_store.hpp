@@ -50,6 +50,10 @@ public:
         client.end(number, now, out_);
         settle();
     }
+    void pause_watch(std::uint64_t watch) {
+        client.pause_watch(watch, now, out_);
+        settle();
+    }
     void list_again(std::uint64_t watch) {
         client.list_again(watch, now, out_);
         settle();

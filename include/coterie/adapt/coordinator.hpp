@@ -234,6 +234,7 @@ private:
     void end(const state& s);
     event end_and_wait(state& s);
     void take(const event& e);
+    void steer_watch(std::uint64_t number, detail::watch_order order);
     static void note(state& s, const event& e);
     void signal_end(const std::shared_ptr<state>& s);
     void report_exception() {
@@ -315,7 +316,10 @@ inline std::uint64_t coordinator::random_seed() {
 
 inline coordinator::coordinator(std::unique_ptr<store_link> link,
                                 coordination::client_options options)
-    : link_(std::move(link)), handlers_(options.max_backlog_bytes) {
+    : link_(std::move(link)),
+      handlers_(options.max_backlog_bytes, [this](std::uint64_t watch, detail::watch_order order) {
+          steer_watch(watch, order);
+      }) {
     link_->know(options.servers);
     if (options.servers.empty()) options.servers.emplace_back("store");
     thread_ = std::make_unique<protocol_thread<client>>(
@@ -386,6 +390,15 @@ inline void coordinator::take(const event& e) {
     if (at == listeners_.end()) return;
     at->second(e);
     if (e.is_last) listeners_.erase(at);
+}
+
+inline void coordinator::steer_watch(std::uint64_t number, detail::watch_order order) {
+    thread_->post([number, order](client& c, steady_time now, output& out) {
+        if (order == detail::watch_order::pause)
+            c.pause_watch(number, now, out);
+        else
+            c.list_again(number, now, out);
+    });
 }
 
 /// Ends a call whose events nobody needs any more.
@@ -520,12 +533,7 @@ inline holding coordinator::watch(coordination::key_range keys,
             coterie::detail::try_catch([&] { handler(e); }, [this] { report_exception(); });
             if (e.is_last) signal_end(held);
         });
-    const auto pass_on = [this, to = held->handler](const event& e) {
-        if (handlers_.post(to, e)) return;
-        thread_->post([number = e.number](client& c, steady_time now, output& out) {
-            c.list_again(number, now, out);
-        });
-    };
+    const auto pass_on = [this, to = held->handler](const event& e) { handlers_.post(to, e); };
     held->number = begin([&](client& c, steady_time now,
                              output& out) { return c.watch(std::move(keys), after, now, out); },
                          pass_on);

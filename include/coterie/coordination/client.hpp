@@ -135,6 +135,8 @@ public:
     /// begins with the changes since that revision. After a restore all keys come again. Once the store has served it,
     /// a watch outlasts refusals and outages: see `client_status::why_behind`.
     std::uint64_t watch(key_range keys, std::uint64_t after, steady_time now, output& out);
+    /// Makes a watch ask the store for nothing until `list_again`, for a reader that has no room for its events.
+    void pause_watch(std::uint64_t watch, steady_time now, output& out);
     /// Makes a watch go on with the event `listed`, for a reader that has dropped changes.
     void list_again(std::uint64_t watch, steady_time now, output& out);
     /// Reads all keys of a range. The event is `listed` or `failed`.
@@ -313,6 +315,15 @@ COTERIE_DETAIL_DECL std::uint64_t client::lock_all(std::vector<std::string> name
 COTERIE_DETAIL_DECL std::uint64_t client::watch(key_range keys, std::uint64_t after,
                                                 steady_time now, output& out) {
     return begin(detail::watch_task(std::move(keys), after), now, out);
+}
+
+COTERIE_DETAIL_DECL void client::pause_watch(std::uint64_t watch, steady_time now, output& out) {
+    const auto at = tasks_.find(watch);
+    if (at == tasks_.end()) return;
+    with(at, now, out, [](auto& t, const detail::task_context& c) {
+        if constexpr (requires { t.pause(c); }) t.pause(c);
+    });
+    settle(now, out);
 }
 
 COTERIE_DETAIL_DECL void client::list_again(std::uint64_t watch, steady_time now, output& out) {

@@ -32,7 +32,7 @@ struct client_options {
     /// space for such a key, the client sends the transaction once without it.
     std::string marks = "coterie/clients/";
     /// For adapt::coordinator: the bytes of events that may wait for the handler of one watch. A handler that is further
-    /// behind gets `listed` in their place.
+    /// behind gets `listed` in their place. All watches together may hold one larger event besides.
     std::size_t max_backlog_bytes = std::size_t{4} << 20;
 
     /// Returns the name of the first option that makes no sense and what was expected, or null.

@@ -56,6 +56,10 @@ public:
         if (!has_news(a)) c.behind.error = store_errc::none;
         poll(c);
     }
+    void pause(const task_context& c) {
+        c.drop();
+        is_idle_ = false;
+    }
     void list_again(const task_context& c) {
         c.drop();
         wants_all_ = true;
@@ -148,7 +152,7 @@ private:
     bool wants_all_;
     bool knows_all_ = false;
     bool is_restored_ = false;
-    bool is_idle_ = true;  // It has no request in flight.
+    bool is_idle_ = true;  // It has no request in flight, and should send one.
     bool has_worked_ = false;
     bool is_done_ = false;
 };
