@@ -84,7 +84,7 @@ coterie_add_module_tests(consensus LIBRARIES coterie_test_allocations OPTIONAL i
 coterie_add_module_tests(
     adapt LIBRARIES coterie::fmt coterie_test_allocations coterie_test_system_faults
     OPTIONAL sodium coterie::sodium sqlite coterie::sqlite asio coterie::asio etcd coterie::etcd zookeeper coterie::zookeeper
-             asio_tls coterie::tls
+             asio_tls coterie::tls asio_fork coterie::tls
 )
 coterie_add_module_tests(compat OPTIONAL sodium coterie::sodium sqlite coterie::sqlite kv kv_parts)
 if(COTERIE_ONLY_CONCURRENT_TESTS)

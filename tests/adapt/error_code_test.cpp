@@ -100,7 +100,7 @@ bool converts_as(E code) {
 TEST_CASE("error_code: every error enum has a category, and no error has the value 0") {
     check_enum("coterie::adapt::asio_host_errc", adapt::asio_host_errc::no_entropy);
     check_enum("coterie::adapt::etcd_protocol_errc", adapt::etcd_protocol_errc::unknown_number);
-    check_enum("coterie::adapt::session_errc", adapt::session_errc::no_entropy);
+    check_enum("coterie::adapt::session_errc", adapt::session_errc::forked);
     check_enum("coterie::adapt::state_json_errc", adapt::state_json_errc::invalid_state);
     check_enum("coterie::adapt::tls_errc", adapt::tls_errc::bad_authorities);
     check_enum("coterie::causality::causality_errc", causality::causality_errc::retired_otherwise);

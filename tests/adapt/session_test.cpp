@@ -18,6 +18,7 @@
 #include <coterie/core/entropy.hpp>
 
 #include "adapt/session_world.hpp"
+#include "core/child.hpp"
 #include "support/allocation_counter.hpp"
 #include "support/catch.hpp"
 #include "support/seed.hpp"
@@ -481,4 +482,48 @@ TEST_CASE("before the session is established nothing is sealed") {
     CHECK(link.a.seal(owned_bytes("text"), packet).error() ==
           session_errc::not_established);  // NOLINT
     CHECK(opened(link.b, sealed(moved, "text")) == owned_bytes("text"));
+}
+
+TEST_CASE("a child of fork seals nothing in its parent's session, and can begin its own") {
+    const channel via = GENERATE(channel::datagram, channel::stream);
+    established_link link(via);
+    const test::child_result child = test::in_child([&](int descriptor) {
+        const auto note = [descriptor](bool holds) {
+            test::write_all(descriptor, holds ? "y" : "n", 1);
+        };
+        bytes packet;
+        note(!link.a.is_established());
+        const auto refusal = link.a.seal(owned_bytes("child"), packet);
+        note(!refusal.has_value() && to_string(refusal.error()).find("fork") != std::string::npos);
+        note(packet.empty());
+
+        bytes reply;
+        bytes confirm;
+        note(link.a.begin(packet).has_value() && link.b.receive(packet, reply).has_value() &&
+             link.a.receive(reply, confirm).has_value() &&
+             link.b.receive(confirm, reply).has_value());
+        packet.clear();
+        note(link.a.seal(owned_bytes("child"), packet).has_value() &&
+             link.b.receive(packet, reply).has_value());
+    });
+    CHECK(child.output == "yyyyy");
+    CHECK(opened(link.b, sealed(link.a, "parent")) == owned_bytes("parent"));
+}
+
+// Both processes would number their packets by the same challenge.
+TEST_CASE("a child of fork does not finish its parent's handshake") {
+    link_end a = end_of({.cluster = "c", .name = "a"});
+    link_end b = end_of({.cluster = "c", .name = "b"});
+    bytes hello;
+    bytes reply;
+    bytes confirm;
+    REQUIRE(a.begin(hello).has_value());
+    REQUIRE(b.receive(hello, reply).has_value());
+    const test::child_result child = test::in_child([&](int descriptor) {
+        const auto got = a.receive(reply, confirm);
+        const bool is_stale = !got.has_value() && got.error() == session_errc::stale;
+        test::write_all(descriptor, is_stale && !a.is_established() ? "y" : "n", 1);
+    });
+    CHECK(child.output == "y");
+    CHECK(a.receive(reply, confirm).value().kind == packet_kind::established);
 }

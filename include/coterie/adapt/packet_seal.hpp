@@ -49,6 +49,8 @@ enum class session_errc : std::uint8_t {
     not_established,
     /// The system has no secure random bytes for a challenge. To do: try again later.
     no_entropy,
+    /// The session belongs to the process that has forked this one. To do: begin a new handshake; close a stream.
+    forked,
 };
 
 [[nodiscard]] constexpr const char* describe(session_errc code) noexcept {
@@ -64,6 +66,7 @@ enum class session_errc : std::uint8_t {
         case session_errc::repeated: return "replayed packet";
         case session_errc::not_established: return "the session is not established";
         case session_errc::no_entropy: return "no secure random bytes";
+        case session_errc::forked: return "the session has ended with a fork";
     }
     return "unknown session error";
 }

@@ -30,6 +30,7 @@
 #include <vector>
 
 #include <coterie/adapt/association.hpp>
+#include <coterie/adapt/detail/fork_check.hpp>
 #include <coterie/adapt/introduction.hpp>
 #include <coterie/adapt/packet_seal.hpp>
 #include <coterie/core/assert.hpp>
@@ -104,9 +105,9 @@ struct received {
 /// Pass a datagram from an unknown address to a spare session. If that accepts it, bind the session to the address and make
 /// a new spare. Drop sessions that are not established within a few seconds.
 ///
-/// No two packets may be sealed under one number. So a session cannot be copied. After a fork() only one of the two
-/// processes may use it. When a virtual machine is restored from a snapshot, end its sessions. Complexity: linear in
-/// the packet. Buffers grow in the first calls; after that, payloads allocate nothing. Thread safety: none.
+/// No two packets may be sealed under one number. So a session cannot be copied, and in a child of fork() it ends, as does
+/// a handshake that has begun. When a virtual machine is restored from a snapshot, end its sessions. Complexity: linear
+/// in the packet. Buffers grow in the first calls; after that, payloads allocate nothing. Thread safety: none.
 template <packet_seal Seal, entropy_source Entropy = os_entropy>
 class session {
 public:
@@ -129,19 +130,22 @@ public:
 
     /// Takes a packet from the peer. Afterwards `reply` holds a packet to send back, or nothing, also after an error.
     ///
-    /// Errors: all but not_established. A refused packet changes nothing. Requires: `packet` is no part of `reply`.
+    /// Errors: all but not_established and forked. A refused packet changes nothing. Requires: `packet` is no part of
+    /// `reply`.
     [[nodiscard]] expected<received, session_errc> receive(std::span<const std::byte> packet,
                                                            std::vector<std::byte>& reply);
 
     /// Appends the packet of a payload. Requires: `payload` is no part of `packet`.
     ///
-    /// Errors: not_established, no_key; then nothing is appended.
+    /// Errors: not_established, forked, no_key; then nothing is appended.
     [[nodiscard]] expected<void, session_errc> seal(std::span<const std::byte> payload,
                                                     std::vector<std::byte>& packet);
 
     /// Returns whether the peer has answered a challenge of this side. The peer may not know that yet. Then it loses
     /// the first payloads and says so, and a new handshake follows by itself.
-    [[nodiscard]] bool is_established() const noexcept { return association_.is_some(); }
+    [[nodiscard]] bool is_established() const noexcept {
+        return association_.is_some() && !process_.is_inherited();
+    }
     /// Returns the name of the peer; before the session is established, the expected one.
     [[nodiscard]] const std::string& peer() const noexcept {
         return is_established() ? peer_ : options_.peer;
@@ -156,6 +160,7 @@ private:
 
     static constexpr std::size_t lost_size = 9;
 
+    void forget_inherited();
     expected<void, session_errc> draw_challenge();
     expected<void, session_errc> append_handshake(packet_type type, introduction said,
                                                   std::vector<std::byte>& packet);
@@ -177,6 +182,7 @@ private:
     session_options options_;
     [[no_unique_address]] Seal seal_;
     [[no_unique_address]] Entropy entropy_;
+    detail::fork_check process_;          // that owns the challenge and the association
     std::optional<challenge> challenge_;  // that nobody has answered
     association association_;
     std::uint64_t sealed_when_lost_ = 0;  // association_.sealed() when the peer last had lost it
@@ -199,6 +205,7 @@ session<Seal, Entropy>::session(session_options options, Seal seal, Entropy entr
 
 template <packet_seal Seal, entropy_source Entropy>
 expected<void, session_errc> session<Seal, Entropy>::begin(std::vector<std::byte>& packet) {
+    forget_inherited();
     if (is_established() && options_.via == channel::stream) return {};
     if (const auto drawn = draw_challenge(); !drawn) return drawn;
     // NOLINTNEXTLINE(bugprone-unchecked-optional-access): it was drawn before
@@ -208,6 +215,7 @@ expected<void, session_errc> session<Seal, Entropy>::begin(std::vector<std::byte
 template <packet_seal Seal, entropy_source Entropy>
 expected<received, session_errc> session<Seal, Entropy>::receive(std::span<const std::byte> packet,
                                                                  std::vector<std::byte>& reply) {
+    forget_inherited();
     reply.clear();
     if (packet.empty()) return unexpected(session_errc::malformed);
     switch (static_cast<packet_type>(packet[0])) {
@@ -223,8 +231,20 @@ expected<received, session_errc> session<Seal, Entropy>::receive(std::span<const
 template <packet_seal Seal, entropy_source Entropy>
 expected<void, session_errc> session<Seal, Entropy>::seal(std::span<const std::byte> payload,
                                                           std::vector<std::byte>& packet) {
-    if (!is_established()) return unexpected(session_errc::not_established);
+    if (!association_.is_some()) return unexpected(session_errc::not_established);
+    if (process_.is_inherited()) return unexpected(session_errc::forked);
     return association_.seal(seal_, payload, packet);
+}
+
+// The challenge must go too: both processes could begin a session with it, and it numbers the packets.
+template <packet_seal Seal, entropy_source Entropy>
+void session<Seal, Entropy>::forget_inherited() {
+    if (!process_.is_inherited()) return;
+    process_ = {};
+    challenge_.reset();
+    association_ = {};
+    greeting_.clear();
+    peer_boot_ = 0;
 }
 
 template <packet_seal Seal, entropy_source Entropy>

@@ -294,6 +294,8 @@ private:
 
     // Something waits for a peer.
     void serve(peer_type& p, steady_time now) {
+        // A fork ends a session without a packet.
+        if (p.datagrams != nullptr && !p.datagrams->talk.is_established()) leave(*p.datagrams);
         if (p.datagrams != nullptr) return flush(p);
         if (now - p.datagrams_since >= net_.options().connect_timeout) {
             for (; !p.waiting_datagrams.empty(); p.waiting_datagrams.pop())

@@ -3,6 +3,9 @@
 
 // A connection that carries frames. A frame is four bytes of length, least significant first, and then that many bytes.
 // With TLS, the frames are the plaintext.
+//
+// In a child of fork() it ends at its first use, and sends nothing: the child would encrypt with the key and the record
+// numbers of its parent. It only closes its own descriptor, so the parent keeps the connection.
 
 #include <algorithm>
 #include <array>
@@ -29,6 +32,7 @@
 #include <coterie/adapt/boottime_clock.hpp>
 #include <coterie/adapt/detail/asio/library.hpp>
 #include <coterie/adapt/detail/asio/sockets.hpp>
+#include <coterie/adapt/detail/fork_check.hpp>
 #include <coterie/adapt/detail/tls/provider.hpp>
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
@@ -64,6 +68,7 @@ public:
         auto done = [self = shared_from_this(),
                      connected = std::move(connected)](asio_error_code e) mutable {
             if (self->is_closed_) return;
+            if (self->close_if_inherited()) e = asio::error::operation_aborted;
             if (e) return self->end(e);
             self->receive();
             self->flush();
@@ -110,7 +115,7 @@ public:
 
     /// Hands what was added to the system, as much as it takes at once, and the rest soon.
     void flush() {
-        if (is_writing_ || !is_connected_ || is_closed_) return;
+        if (!is_connected_ || is_closed_ || close_if_inherited() || is_writing_) return;
         take_frames();
         if (writing_.empty()) return;
         asio_error_code error;
@@ -190,6 +195,14 @@ private:
         on_.ended();
     }
 
+    // The read that is under way then fails, and tells the owner.
+    bool close_if_inherited() {
+        if (!process_.is_inherited()) return false;
+        asio_error_code ignored;
+        socket_.close(ignored);
+        return true;
+    }
+
     void take_frames() {
         if (tls_ != nullptr && !tls_->is_established()) return tls_->write({}, writing_);
         taken_ += next_.size();
@@ -211,6 +224,7 @@ private:
 
     void read(asio_error_code error, std::size_t size) {
         if (is_closed_) return;
+        if (close_if_inherited()) error = asio::error::operation_aborted;
         if (error) return end(error);
         has_received_ = true;
         const bool is_first = !std::exchange(has_read_, true);
@@ -304,6 +318,7 @@ private:
 
     void wrote(asio_error_code error, std::size_t size) {
         if (is_closed_) return;
+        if (close_if_inherited()) error = asio::error::operation_aborted;
         if (error) return end(error);
         written_ += size;
         sent_ += size;
@@ -316,6 +331,7 @@ private:
 
     tcp_socket socket_;
     std::unique_ptr<tls_stream> tls_;
+    fork_check process_;
     std::size_t max_frame_;
     handlers on_;
     handlers next_owner_;
