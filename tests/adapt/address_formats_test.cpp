@@ -43,6 +43,7 @@ address_message sample_response() {
 
 adapt::asio_host_options sample_options() {
     return {.name = "d",
+            .cluster = "coterie",
             .advertise = "127.0.0.1:7104",
             .peers = {{"a", "127.0.0.1:7101"}},
             .seeds = {"127.0.0.1:7106", "127.0.0.1:7105"}};

@@ -79,6 +79,7 @@ public:
         adapt::asio_host_options& own = options[name];
         const bool is_first = own.name.empty();
         own.name = name;
+        if (own.cluster.empty()) own.cluster = "test";
         own.directory = (folder.path() / name).string();
         own.reconnect = {.base = milliseconds(20), .cap = milliseconds(200)};
         if (is_first) own.listen = "127.0.0.1:0";
@@ -161,7 +162,7 @@ class silent_peer {
 public:
     silent_peer(asio::io_context& io, const std::string& name, const std::string& host_address)
         : socket_(io, {asio::ip::address_v4::loopback(), 0}),
-          talk_({.cluster = "coterie", .name = name, .greeting = own_address()}) {
+          talk_({.cluster = "test", .name = name, .greeting = own_address()}) {
         socket_.connect(adapt::detail::parse_endpoint(host_address).value());
         std::vector<std::byte> hello;
         REQUIRE(talk_.begin(hello).has_value());
@@ -505,7 +506,8 @@ TEST_CASE("a host opens on the port that it names, or not at all, whichever call
         const asio::ip::udp::socket unused(io);
         const auto opened = test::under(plan, [&] {
             return adapt::asio_host::open(
-                io, {.name = "a", .listen = "127.0.0.1:0", .tcp_only = is_tcp_only});
+                io,
+                {.name = "a", .cluster = "test", .listen = "127.0.0.1:0", .tcp_only = is_tcp_only});
         });
         const std::string_view failed = test::system_fault::failed();
         CAPTURE(plan.after, failed);

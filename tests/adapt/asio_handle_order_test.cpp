@@ -55,8 +55,9 @@ struct ticket_counter {
 TEST_CASE("a callback of a handle runs after all earlier futures, and before all later ones") {
     using ticket = coterie::call_result<std::size_t, coterie::nothing>;
     asio::io_context io;
-    const auto node =
-        coterie::adapt::asio_host::open(io, {.name = "a", .listen = "127.0.0.1:0"}).value();
+    const auto node = coterie::adapt::asio_host::open(
+                          io, {.name = "a", .cluster = "test", .listen = "127.0.0.1:0"})
+                          .value();
     const auto handle = node->handle(*node->add("tickets", ticket_counter()).value());
     const auto draw = [](ticket_counter& counter, auto, auto&) { return counter.next++; };
     const std::chrono::hours timeout(1);

@@ -204,6 +204,7 @@ TEST_CASE("a node is not ready before it has met a peer, unless its seed is itse
     const std::string port = seed.substr(seed.rfind(':'));
     const auto open_seed = [&] {
         return adapt::asio_host::open(io, {.name = "a",
+                                           .cluster = "test",
                                            .listen = "0.0.0.0" + port,
                                            .advertise = "localhost" + port,
                                            .seeds = {seed},
@@ -213,7 +214,9 @@ TEST_CASE("a node is not ready before it has met a peer, unless its seed is itse
     CHECK(why_not_ready(*open_seed(), ample) == "ready");
 
     const auto joiner =
-        adapt::asio_host::open(io, {.name = "b", .listen = "127.0.0.1:0", .seeds = {seed}}).value();
+        adapt::asio_host::open(
+            io, {.name = "b", .cluster = "test", .listen = "127.0.0.1:0", .seeds = {seed}})
+            .value();
     CHECK(why_not_ready(*joiner, std::chrono::milliseconds(20)) ==
           "the seed " + seed + " has not responded");
     const auto running_seed = open_seed();

@@ -40,6 +40,7 @@
 #include "support/host_protocols.hpp"
 #include "support/ports.hpp"
 #include "support/seed.hpp"
+#include "support/stderr_of.hpp"
 #include "support/temporary_folder.hpp"
 
 using namespace std::chrono_literals;
@@ -93,9 +94,11 @@ adapt::log_opener switched_logs(disk_switch& by) {
 
 /// A host with a record on its way to a disk that is held.
 std::unique_ptr<asio_host> open_while_writing(asio::io_context& io, disk_switch& disk) {
-    auto a =
-        asio_host::open(io, {.name = "a", .listen = "127.0.0.1:0", .open_log = switched_logs(disk)})
-            .value();
+    auto a = asio_host::open(io, {.name = "a",
+                                  .cluster = "test",
+                                  .listen = "127.0.0.1:0",
+                                  .open_log = switched_logs(disk)})
+                 .value();
     hosted<diary>* const notes = a->add("diary", diary()).value();
     disk.hold();
     notes->call([](diary& d, steady_time, diary::output& out) { d.note("1", out); });
@@ -208,7 +211,8 @@ TEST_CASE("a message to a node that nobody knows is dropped and counted") {
 TEST_CASE("a protocol tells its host where a node is, and is told whom the host has met") {
     asio::io_context io;
     const auto open = [&](const char* name) {
-        return asio_host::open(io, {.name = name, .listen = "127.0.0.1:0"}).value();
+        return asio_host::open(io, {.name = name, .cluster = "test", .listen = "127.0.0.1:0"})
+            .value();
     };
     const auto a = open("a");
     const auto b = open("b");
@@ -227,7 +231,8 @@ TEST_CASE("once its buffers have grown, a host allocates nothing for a small mes
     const channel via = GENERATE(channel::datagram, channel::stream);
     asio::io_context io;
     // A host checks its links four times in this timeout.
-    asio_host_options options{.name = "b", .listen = "127.0.0.1:0", .message_timeout = 40ms};
+    asio_host_options options{
+        .name = "b", .cluster = "test", .listen = "127.0.0.1:0", .message_timeout = 40ms};
     auto b = asio_host::open(io, options).value();
     options.name = "a";
     options.peers = {{"b", b->address()}};
@@ -308,39 +313,60 @@ TEST_CASE("an option that makes no sense is named, with what was expected") {
         return to_string(opened.error());
     };
     CHECK(text_of({}) == "bad option: name: expected 1 to 127 bytes");
-    CHECK(text_of({.name = "a", .listen = "localhost:1"}) ==
+    CHECK(text_of({.name = "a", .cluster = "test", .listen = "localhost:1"}) ==
           "bad option: listen: expected an IP address and a port, as 127.0.0.1:7101, not "
           "localhost:1");
-    CHECK(text_of({.name = "a", .listen = "0.0.0.0:0"}) ==
+    CHECK(text_of({.name = "a", .cluster = "test", .listen = "0.0.0.0:0"}) ==
           "bad option: advertise: expected an address, since listen is 0.0.0.0:0");
-    CHECK(text_of({.name = "a", .peers = {{"b", "::1:7"}}}) ==
+    CHECK(text_of({.name = "a", .cluster = "test", .peers = {{"b", "::1:7"}}}) ==
           "bad option: peers: expected host:port for b, not ::1:7");
-    CHECK(error_of({.name = "a", .seeds = {"host:"}}) == asio_host_errc::bad_option);
-    CHECK(error_of({.name = "a", .max_queue = 10}) == asio_host_errc::bad_option);
-    CHECK(error_of({.name = "a", .silence = 0s}) == asio_host_errc::bad_option);
-    CHECK(error_of({.name = "a", .silence = -1s}) == asio_host_errc::bad_option);
+    CHECK(error_of({.name = "a", .cluster = "test", .seeds = {"host:"}}) ==
+          asio_host_errc::bad_option);
+    CHECK(error_of({.name = "a", .cluster = "test", .max_queue = 10}) ==
+          asio_host_errc::bad_option);
+    CHECK(error_of({.name = "a", .cluster = "test", .silence = 0s}) == asio_host_errc::bad_option);
+    CHECK(error_of({.name = "a", .cluster = "test", .silence = -1s}) == asio_host_errc::bad_option);
     constexpr std::uint64_t too_much = std::uint64_t{1} << 60;
-    CHECK(error_of({.name = "a", .log = {.segment_bytes = too_much}}) ==
+    CHECK(error_of({.name = "a", .cluster = "test", .log = {.segment_bytes = too_much}}) ==
           asio_host_errc::bad_option);
-    CHECK(error_of({.name = "a", .log = {.max_record_bytes = too_much}}) ==
+    CHECK(error_of({.name = "a", .cluster = "test", .log = {.max_record_bytes = too_much}}) ==
           asio_host_errc::bad_option);
-    CHECK(error_of({.name = "a", .log = {.max_record_bytes = 1'000}}) ==
+    CHECK(error_of({.name = "a", .cluster = "test", .log = {.max_record_bytes = 1'000}}) ==
           asio_host_errc::bad_option);
-    CHECK(error_of({.name = "a", .log = {.max_collected_bytes = 1'000}}) ==
+    CHECK(error_of({.name = "a", .cluster = "test", .log = {.max_collected_bytes = 1'000}}) ==
           asio_host_errc::bad_option);
+}
+
+TEST_CASE("a host without a cluster name is refused, and is told the former default") {
+    asio::io_context io;
+    asio_host_options options{.name = "a", .listen = "127.0.0.1:0"};
+    const auto refused = asio_host::open(io, options);
+    REQUIRE_FALSE(refused.has_value());
+    CHECK(to_string(refused.error()) ==
+          "bad option: cluster: expected a name; a cluster that has run without one is named "
+          "\"coterie\"");
+
+    options.cluster = "coterie";
+    const std::string printed = test::stderr_of([&] {
+        const auto opened = asio_host::open(io, options).value();
+        io.poll();
+    });
+    CHECK(printed.empty());
 }
 
 TEST_CASE("a port that is taken is named") {
     asio::io_context io;
     node a(io, {.name = "a"});
-    const auto second = asio_host::open(io, {.name = "b", .listen = a.host->address()});
+    const auto second =
+        asio_host::open(io, {.name = "b", .cluster = "test", .listen = a.host->address()});
     REQUIRE_FALSE(second.has_value());
     CHECK(to_string(second.error()) ==
           "cannot listen: " + a.host->address() + ": Address already in use");
 }
 
 TEST_CASE("without a seal a host listens beyond loopback only when it is told to") {
-    asio_host_options options{.name = "a", .listen = "0.0.0.0:0", .advertise = "localhost:1"};
+    asio_host_options options{
+        .name = "a", .cluster = "test", .listen = "0.0.0.0:0", .advertise = "localhost:1"};
     asio::io_context io;
     CHECK(adapt::basic_asio_host<keyed>::open(io, options).has_value());
     CHECK(asio_host::open(io, options).error().code == asio_host_errc::open_network);
@@ -354,6 +380,7 @@ TEST_CASE("hosts with another key, or of another cluster, are not heard") {
     const auto open = [&](asio_host_options options, std::uint8_t key) {
         options.listen = "127.0.0.1:0";
         options.connect_timeout = 100ms;
+        if (options.cluster.empty()) options.cluster = "test";
         return sealed_host::open(io, std::move(options), {std::byte{key}}).value();
     };
     const auto a = open({.name = "a"}, 1);
@@ -624,12 +651,13 @@ TEST_CASE("a node that is started again knows what it has written") {
     asio::io_context io;
     const auto open = [&] {
         return asio_host::open(io, {.name = "a",
+                                    .cluster = "test",
                                     .listen = "127.0.0.1:0",
                                     .directory = (place.path() / "a").string()})
             .value();
     };
     auto a = open();
-    CHECK(asio_host::open(io, {.name = "b", .listen = "127.0.0.1:0"})
+    CHECK(asio_host::open(io, {.name = "b", .cluster = "test", .listen = "127.0.0.1:0"})
               .value()
               ->add("d", diary())
               .error()
@@ -658,8 +686,10 @@ TEST_CASE("a log that a protocol could not read is free for another one") {
     const test::temporary_folder place;
     asio::io_context io;
     const auto open = [&] {
-        return asio_host::open(
-                   io, {.name = "a", .listen = "127.0.0.1:0", .directory = place.path().string()})
+        return asio_host::open(io, {.name = "a",
+                                    .cluster = "test",
+                                    .listen = "127.0.0.1:0",
+                                    .directory = place.path().string()})
             .value();
     };
     auto a = open();

@@ -8,7 +8,6 @@
 #include <asio/io_context.hpp>
 
 #include <coterie/adapt/asio_host.hpp>
-#include <coterie/adapt/asio_host_options.hpp>
 #include <coterie/adapt/host_log.hpp>
 #include <coterie/adapt/prometheus.hpp>
 #include <coterie/core/channel.hpp>
@@ -18,7 +17,6 @@
 #include "adapt/promtool.hpp"
 #include "support/catch.hpp"
 #include "support/host_protocols.hpp"
-#include "support/stderr_of.hpp"
 
 using namespace coterie;
 using std::chrono::milliseconds;
@@ -68,36 +66,12 @@ TEST_CASE("both sides log a handshake with another cluster name") {
     CHECK(adapt::prometheus_text(*a).contains("\ncoterie_host_unknown_peer_total{node=\"a\"} 1\n"));
 }
 
-TEST_CASE("a host warns once of the default cluster name, in its log or else on stderr") {
-    const bool has_log = GENERATE(false, true);
-    const bool is_named = GENERATE(false, true);
-    CAPTURE(has_log, is_named);
-    adapt::asio_host_options options{.name = "a", .listen = "127.0.0.1:0"};
-    if (is_named) options.cluster = "orders";
-    std::string logged;
-    const auto keep = [&logged](adapt::log_level level, std::string_view text) {
-        logged.append(describe(level)).append(": ").append(text).append("\n");
-    };
-    const std::string printed = test::stderr_of([&] {
-        asio::io_context io;
-        const auto node = adapt::asio_host::open(io, options).value();
-        if (has_log) adapt::on_log(*node, keep);
-        io.poll();
-        node->stop(std::chrono::seconds(60));
-        io.run();
-    });
-
-    const std::string warning =
-        "warning: the cluster has the default name, so its data can merge with that of another "
-        "cluster; set the option `cluster` on all its nodes\n";
-    CHECK(logged == (!is_named && has_log ? warning : ""));
-    CHECK(printed == (!is_named && !has_log ? "coterie: " + warning : ""));
-}
-
 TEST_CASE("promtool accepts the metrics of a host on sockets", "[external]") {
     if (!test::has_promtool()) return;
     asio::io_context io;
-    const auto node = adapt::asio_host::open(io, {.name = "a", .listen = "127.0.0.1:0"}).value();
+    const auto node =
+        adapt::asio_host::open(io, {.name = "a", .cluster = "test", .listen = "127.0.0.1:0"})
+            .value();
     const std::string text = adapt::prometheus_text(*node);
     CHECK(!text.contains("untyped"));
     CHECK(test::promtool_check(text) == "ok\n");

@@ -43,6 +43,7 @@ TEST_CASE("the empty nodes of a first ring wait for a silent seed", "[slow]") {
     std::map<std::string, std::unique_ptr<adapt::asio_host>> nodes;
     const auto start = [&](const std::string& name) {
         nodes[name] = adapt::asio_host::open(io, {.name = name,
+                                                  .cluster = "test",
                                                   .listen = "127.0.0.1:" + ports[name],
                                                   .seeds = seeds,
                                                   .directory = (folder.path() / name).string(),
@@ -101,8 +102,8 @@ TEST_CASE("a store belongs to the cluster that its host is named after", "[slow]
         return *reason;
     };
 
-    // The default name says nothing about the cluster.
-    const std::string unnamed = adapt::asio_host_options().cluster;
+    // The former default says nothing about the cluster, so its store can still get a first name.
+    const std::string unnamed = "coterie";
     CHECK(why_not_ready_in(unnamed).empty());
     CHECK(why_not_ready_in("orders").empty());
     CHECK(why_not_ready_in("carts").starts_with("map: the store of this node belongs to another"));

@@ -83,7 +83,8 @@ TEST_CASE("options of a host on sockets") {
     const test::node silent(stopped, {.name = "silent"});
     const std::string nobody = silent.host->address();
 
-    test::option_rows<asio_host_options> good{.base = {.name = "a", .listen = "127.0.0.1:0"}},
+    test::option_rows<asio_host_options> good{
+        .base = {.name = "a", .cluster = "test", .listen = "127.0.0.1:0"}},
         bad = good;
     SET_ALONE(good, name) = std::string(127, 'a');
     SET_ALONE(good, cluster) = "other";

@@ -60,9 +60,10 @@ inline void run_for(asio::io_context& io, std::chrono::milliseconds time) {
     io.run_for(time);
 }
 
-/// A node with one mailbox. It listens on a free port, unless it is told where.
+/// A node with one mailbox. It is of the cluster "test" and listens on a free port, unless it is told otherwise.
 struct node {
     node(asio::io_context& io, adapt::asio_host_options options) {
+        if (options.cluster.empty()) options.cluster = "test";
         if (options.listen == adapt::asio_host_options{}.listen) options.listen = "127.0.0.1:0";
         auto opened = adapt::asio_host::open(io, std::move(options));
         REQUIRE(opened.has_value());
@@ -90,8 +91,7 @@ struct node {
 class stream_peer {
 public:
     stream_peer(asio::io_context& io, const std::string& at, std::string name)
-        : socket_(io),
-          talk_({.cluster = "coterie", .name = std::move(name), .via = channel::stream}) {
+        : socket_(io), talk_({.cluster = "test", .name = std::move(name), .via = channel::stream}) {
         const auto endpoint = adapt::detail::parse_endpoint(at).value();
         socket_.connect({endpoint.address(), endpoint.port()});
         socket_.non_blocking(true);

@@ -37,7 +37,8 @@ TEST_CASE("threads update replicators in memory, which find each other through a
     std::vector<std::string> seeds;
     for (const char* name : {"a", "b", "c"}) {
         nodes.push_back(
-            adapt::host_thread::open({.name = name, .listen = "127.0.0.1:0", .seeds = seeds})
+            adapt::host_thread::open(
+                {.name = name, .cluster = "test", .listen = "127.0.0.1:0", .seeds = seeds})
                 .value());
         auto& node = nodes.back()->host();
         auto& replica = *node.add("count", shared_counter()).value();
@@ -91,7 +92,8 @@ TEST_CASE("new replicators are not ready while the seed with the data is silent"
     std::vector<std::string> seeds;
     for (const char* name : {"old", "b", "c"}) {
         nodes.push_back(
-            adapt::host_thread::open({.name = name, .listen = "127.0.0.1:0", .seeds = seeds})
+            adapt::host_thread::open(
+                {.name = name, .cluster = "test", .listen = "127.0.0.1:0", .seeds = seeds})
                 .value());
         auto& node = nodes.back()->host();
         auto& replica = *node.add("count", shared_counter()).value();
@@ -112,16 +114,16 @@ TEST_CASE("new replicators are not ready while the seed with the data is silent"
     CHECK(handles[2].read(value_of, 1, patience, asio::use_future).get().value() == 2);
 }
 
-// With the default name, the merge is the documented limit. The host warns of it at its start.
+// With equal names, the merge is the documented limit.
 TEST_CASE(
     "a node at a dead member's address merges its count only if the cluster names are equal") {
     using counter = crdt::pn_counter<>;
     using shared_counter = replication::replicator<counter>;
-    const bool is_named = GENERATE(false, true);
-    CAPTURE(is_named);
+    const bool has_own_name = GENERATE(false, true);
+    CAPTURE(has_own_name);
     asio::io_context io;
     const auto start = [&](adapt::asio_host_options options, const char* cluster, unsigned amount) {
-        if (is_named) options.cluster = cluster;
+        options.cluster = has_own_name ? cluster : "orders";
         auto node = adapt::asio_host::open(io, options).value();
         auto& replica = *node->add("count", shared_counter()).value();
         REQUIRE(replication::follow_members(*node, replica).has_value());
@@ -146,7 +148,7 @@ TEST_CASE(
     b.reset();
     const auto x = start({.name = "x", .listen = address}, "visits", 100);
 
-    if (is_named) {
+    if (has_own_name) {
         REQUIRE(run_until([&] { return x->network().foreign_handshakes >= 2; }));
         CHECK(count_on(*a) == 11);
         CHECK(count_on(*x) == 100);

@@ -31,6 +31,7 @@ struct three_hosts {
         for (const char* name : {"a", "b", "c"}) {
             nodes.push_back(
                 adapt::asio_host::open(io, {.name = name,
+                                            .cluster = "test",
                                             .listen = "127.0.0.1:0",
                                             .directory = (folder.path() / name).string()})
                     .value());

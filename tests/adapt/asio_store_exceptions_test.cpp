@@ -31,7 +31,8 @@ using fragile_map = replication::replicated_map<int, fragile_register>;
 /// The only node of a cluster. It counts the exceptions that come out of its driver or its io_context.
 struct fragile_node {
     fragile_node() {
-        host = adapt::asio_host::open(io, {.name = "a", .listen = "127.0.0.1:0"}).value();
+        host = adapt::asio_host::open(io, {.name = "a", .cluster = "test", .listen = "127.0.0.1:0"})
+                   .value();
         const auto ring = placement::hash_ring::make({{.name = "a"}}, {.copies = 1}).value();
         // The store is called only for the requests of the test.
         replication::replicated_map_options options;

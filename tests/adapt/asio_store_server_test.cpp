@@ -439,7 +439,9 @@ TEST_CASE("A program that the process starts inherits no socket") {
 
 TEST_CASE("A server that is closed while its timer is due leaves no work in the io_context") {
     asio::io_context io(1);
-    const auto node = adapt::asio_host::open(io, {.name = "s", .listen = "127.0.0.1:0"}).value();
+    const auto node =
+        adapt::asio_host::open(io, {.name = "s", .cluster = "test", .listen = "127.0.0.1:0"})
+            .value();
     const adapt::store_server_options options{.listen = "127.0.0.1:0", .times = {.silence = 40ms}};
     const auto front = adapt::store_server::open(node->executor(), options).value();
 

@@ -86,7 +86,8 @@ private:
 /// A node that holds all keys.
 struct node {
     explicit node(disk& d) {
-        host = adapt::asio_host::open(io, {.name = "a", .listen = "127.0.0.1:0"}).value();
+        host = adapt::asio_host::open(io, {.name = "a", .cluster = "test", .listen = "127.0.0.1:0"})
+                   .value();
         const auto ring = placement::hash_ring::make({{.name = "a"}}, {.copies = 1}).value();
         map = host->add("names", names(*host, ring)).value();
         map->on_event(adapt::store_thread(

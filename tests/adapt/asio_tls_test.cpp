@@ -181,7 +181,8 @@ TEST_CASE("a host opens only with a certificate that names it") {
     asio::io_context io;
     const auto tls = certify({.name = "knoten ä", .alternatives = "DNS:kv.test,DNS:b"});
     const auto open_as = [&](const char* name) {
-        return adapt::asio_host::open(io, {.name = name, .listen = "127.0.0.1:0", .tls = tls});
+        return adapt::asio_host::open(
+            io, {.name = name, .cluster = "test", .listen = "127.0.0.1:0", .tls = tls});
     };
     CHECK(open_as("knoten ä").has_value());
     CHECK(open_as("b").has_value());

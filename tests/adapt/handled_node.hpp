@@ -40,7 +40,7 @@ inline shared_tally tally_node(bool is_alone) {
 }
 
 inline adapt::asio_host_options options_in(const temporary_folder& folder) {
-    return {.name = "a", .listen = "127.0.0.1:0", .directory = folder.path()};
+    return {.name = "a", .cluster = "test", .listen = "127.0.0.1:0", .directory = folder.path()};
 }
 
 /// A host on an io_context of the test.

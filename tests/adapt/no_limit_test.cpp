@@ -187,9 +187,12 @@ TEST_CASE("each duration option takes no_limit and refuses an overflowed maximum
     CHECK_NO_LIMIT(precision, sim::ntp_discipline{});
     CHECK_NO_LIMIT(step_above, sim::ntp_discipline{});
 
-    CHECK_NO_LIMIT(connect_timeout, adapt::asio_host_options{.name = "a", .listen = "127.0.0.1:0"});
-    CHECK_NO_LIMIT(message_timeout, adapt::asio_host_options{.name = "a", .listen = "127.0.0.1:0"});
-    CHECK_NO_LIMIT(silence, adapt::asio_host_options{.name = "a", .listen = "127.0.0.1:0"});
+    CHECK_NO_LIMIT(connect_timeout, adapt::asio_host_options{
+                                        .name = "a", .cluster = "test", .listen = "127.0.0.1:0"});
+    CHECK_NO_LIMIT(message_timeout, adapt::asio_host_options{
+                                        .name = "a", .cluster = "test", .listen = "127.0.0.1:0"});
+    CHECK_NO_LIMIT(
+        silence, adapt::asio_host_options{.name = "a", .cluster = "test", .listen = "127.0.0.1:0"});
     CHECK_NO_LIMIT(patience, adapt::etcd_protocol_options{});
     CHECK_NO_LIMIT(poll_time, adapt::etcd_protocol_options{});
     CHECK_NO_LIMIT(look_time, adapt::etcd_protocol_options{});
@@ -201,5 +204,6 @@ TEST_CASE("each duration option takes no_limit and refuses an overflowed maximum
     CHECK_NO_LIMIT(window.length, retry::breaker_options<retry::time_window>{});
     CHECK_NO_LIMIT(window.length, retry::throttle_options{});
     CHECK_NO_LIMIT(stability.unstable_for, membership::resolver_options{.founders = 3});
-    CHECK_NO_LIMIT(reconnect.cap, adapt::asio_host_options{.name = "a", .listen = "127.0.0.1:0"});
+    CHECK_NO_LIMIT(reconnect.cap, adapt::asio_host_options{
+                                      .name = "a", .cluster = "test", .listen = "127.0.0.1:0"});
 }

@@ -23,7 +23,9 @@ namespace coterie::test {
 class served_store {
 public:
     explicit served_store(adapt::store_server_options options = {}, adapt::chosen_seal seal = {}) {
-        node_ = adapt::asio_host::open(io_, {.name = "s", .listen = "127.0.0.1:0"}).value();
+        node_ =
+            adapt::asio_host::open(io_, {.name = "s", .cluster = "test", .listen = "127.0.0.1:0"})
+                .value();
         node_address_ = node_->address();
         options.listen = "127.0.0.1:0";
         front_ = adapt::store_server::open(node_->executor(), options, std::move(seal)).value();

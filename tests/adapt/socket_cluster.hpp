@@ -77,8 +77,10 @@ private:
 
     void begin(const std::string& name) {
         node& n = nodes_[name];
-        adapt::asio_host_options options{
-            .name = name, .listen = n.address, .directory = folder_.path() / name};
+        adapt::asio_host_options options{.name = name,
+                                         .cluster = "test",
+                                         .listen = n.address,
+                                         .directory = folder_.path() / name};
         if (adjust_ != nullptr) adjust_(options);
         auto opened = adapt::asio_host::open(io_, std::move(options));
         REQUIRE(opened.has_value());

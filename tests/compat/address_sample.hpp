@@ -10,6 +10,7 @@ namespace coterie::test::library {
 
 inline adapt::asio_host_options options_of_saved_addresses() {
     return {.name = "d",
+            .cluster = "coterie",
             .advertise = "127.0.0.1:7104",
             .peers = {{"a", "127.0.0.1:7101"}},
             .seeds = {"127.0.0.1:7106", "127.0.0.1:7105"}};

@@ -208,7 +208,9 @@ private:
     [[nodiscard]] host_traits traits() const override {
         const std::size_t most = network_.options().max_message;
         const std::string_view cluster = network_.options().cluster;
-        const bool is_named = cluster != asio_host_options().cluster;
+        // This name was the default, and no store has recorded it. So its stores open as they are, and can still get a
+        // first name.
+        const bool is_named = cluster != "coterie";
         return {.boot = boot(),
                 .max_message = most,
                 .limits = coterie::detail::limits_for_messages(most),
@@ -314,12 +316,6 @@ void basic_asio_host<Seal>::start() {
     datagrams_.start();
     streams_.start();
     wake_by(steady_time::min());
-    // Suppose that a node of another cluster takes the address of a dead member. If neither cluster has a name, the
-    // members greet that node and merge their data with it.
-    if (network_.options().cluster == asio_host_options().cluster)
-        warn(
-            "the cluster has the default name, so its data can merge with that of another cluster; "
-            "set the option `cluster` on all its nodes");
 }
 
 // A host has no log by default, so the warning then goes to stderr.

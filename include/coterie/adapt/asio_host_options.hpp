@@ -37,9 +37,8 @@ using log_opener = std::function<expected<any_record_log*, host_error>(const std
 /// Examples: "10.0.0.7:7101", "[::1]:7101", "db-3.example.com:7101".
 struct asio_host_options {
     std::string name;  ///< the name of this node for its peers: 1 to 127 bytes
-    /// The name of the cluster; nodes of other clusters are ignored. Give each cluster its own: with the default,
-    /// the host warns at its start, in its log or else on stderr.
-    std::string cluster = "coterie";
+    /// The name of the cluster: 1 to 127 bytes. Nodes of other clusters are ignored, so give each cluster its own.
+    std::string cluster = {};
     /// Where to listen for datagrams and streams: an IP address and a port. Port 0 takes a free one.
     std::string listen = "127.0.0.1:7101";
     /// Where other nodes reach this one, if that is not where it listens.
@@ -190,6 +189,9 @@ inline bad_host_option find_bad_option(const asio_host_options& o) {
         return !s.empty() && s.size() <= max_session_name;
     };
     if (!is_name(o.name)) return {"name: expected 1 to 127 bytes"};
+    if (o.cluster.empty())
+        return {
+            "cluster: expected a name; a cluster that has run without one is named \"coterie\""};
     if (!is_name(o.cluster)) return {"cluster: expected 1 to 127 bytes"};
     const listen_address at = classify_listen_address(o.listen);
     if (at == listen_address::invalid)

@@ -50,8 +50,12 @@ struct listener : protocol_defaults {
 
 TEST_CASE("hosts on a Boost.Asio io_context exchange datagrams and stream messages") {
     boost::asio::io_context io;
-    const auto a = adapt::asio_host::open(io, {.name = "a", .listen = "127.0.0.1:0"}).value();
-    const auto b = adapt::asio_host::open(io, {.name = "b", .listen = "127.0.0.1:0"}).value();
+    const auto a =
+        adapt::asio_host::open(io, {.name = "a", .cluster = "test", .listen = "127.0.0.1:0"})
+            .value();
+    const auto b =
+        adapt::asio_host::open(io, {.name = "b", .cluster = "test", .listen = "127.0.0.1:0"})
+            .value();
     REQUIRE(a->learn("b", b->address()));
     hosted<listener>& sender = *a->add("listener", listener()).value();
     std::vector<std::string> heard;
@@ -74,8 +78,11 @@ TEST_CASE("hosts on a Boost.Asio io_context exchange datagrams and stream messag
 
 TEST_CASE("a host on Boost.Asio reports a port that is in use") {
     boost::asio::io_context io;
-    const auto a = adapt::asio_host::open(io, {.name = "a", .listen = "127.0.0.1:0"}).value();
-    const auto b = adapt::asio_host::open(io, {.name = "b", .listen = a->address()});
+    const auto a =
+        adapt::asio_host::open(io, {.name = "a", .cluster = "test", .listen = "127.0.0.1:0"})
+            .value();
+    const auto b =
+        adapt::asio_host::open(io, {.name = "b", .cluster = "test", .listen = a->address()});
     REQUIRE(!b.has_value());
     CHECK(b.error().code == adapt::asio_host_errc::cannot_bind);
     CHECK(b.error().detail == a->address() + ": Address already in use");
