@@ -102,11 +102,10 @@ TEST_CASE("a store belongs to the cluster that its host is named after", "[slow]
         return *reason;
     };
 
-    // The former default says nothing about the cluster, so its store can still get a first name.
-    const std::string unnamed = "coterie";
-    CHECK(why_not_ready_in(unnamed).empty());
     CHECK(why_not_ready_in("orders").empty());
-    CHECK(why_not_ready_in("carts").starts_with("map: the store of this node belongs to another"));
-    CHECK(why_not_ready_in(unnamed).empty());
+    // The former default is a name like any other.
+    for (const char* const other : {"carts", "coterie"})
+        CHECK(
+            why_not_ready_in(other).starts_with("map: the store of this node belongs to another"));
     CHECK(why_not_ready_in("orders").empty());
 }

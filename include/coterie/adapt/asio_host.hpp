@@ -207,16 +207,12 @@ private:
     }
     [[nodiscard]] host_traits traits() const override {
         const std::size_t most = network_.options().max_message;
-        const std::string_view cluster = network_.options().cluster;
-        // This name was the default, and no store has recorded it. So its stores open as they are, and can still get a
-        // first name.
-        const bool is_named = cluster != "coterie";
         return {.boot = boot(),
                 .max_message = most,
                 .limits = coterie::detail::limits_for_messages(most),
                 .max_calls = network_.options().max_calls,
                 .has_real_time = true,
-                .cluster = is_named ? cluster : std::string_view()};
+                .cluster = network_.options().cluster};
     }
     void append_status(std::string& out) const override { network().append_to(out); }
     void take_members(const std::string& protocol_name, std::vector<std::string>&& names) override {
