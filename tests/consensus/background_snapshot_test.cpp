@@ -12,6 +12,7 @@
 #include <thread>
 #include <vector>
 
+#include <coterie/consensus/raft_event.hpp>
 #include <coterie/consensus/raft_message.hpp>
 #include <coterie/consensus/replicated.hpp>
 #include <coterie/core/clock.hpp>
@@ -30,16 +31,20 @@ const std::thread::id protocol_thread = std::this_thread::get_id();
 std::atomic<int> encodings_on_protocol_thread;
 std::atomic<bool> is_encoder_held;
 
-/// Its codec throws for a text that ends with a question mark, and its estimate is twice its size.
+/// Its codec throws for a text that ends with a question mark, and its estimate is twice its size. "-" empties it.
 struct copied_text {
     using command = std::string;
     using answer = bool;
     static constexpr bool copies_on_write = true;
 
     answer apply(const command& more) {
-        text += more;
+        if (may_grow(more))
+            text += more;
+        else
+            text.clear();
         return true;
     }
+    [[nodiscard]] static bool may_grow(const command& more) { return more != "-"; }
     [[nodiscard]] std::size_t encoded_size() const { return 2 * text.size(); }
 
     std::string text;
@@ -68,6 +73,7 @@ using namespace coterie;
 using copied_node = consensus::replicated<copied_text>;
 
 constexpr std::size_t large_text = 1'200'000;
+constexpr std::chrono::microseconds one_step{1};
 constexpr consensus::replicated_options early_snapshots{.raft = {.kept_entries = 0},
                                                         .snapshot_after_bytes = large_text};
 
@@ -78,12 +84,14 @@ struct copied_cluster : test::raft_cluster<copied_node, consensus::replicated_op
         run(std::chrono::seconds(5));
         encodings_on_protocol_thread = 0;
     }
-    void append(const std::string& more) {
-        const auto submit = [&](copied_node& node, steady_time now, output& out) {
+    copied_node::result<std::uint64_t> submit(const std::string& name, const std::string& more) {
+        return call(name, [&](copied_node& node, steady_time now, output& out) {
             return node.submit(more, now, out);
-        };
-        CHECK(call(leader(), submit).has_value());
-        run(std::chrono::microseconds(1));
+        });
+    }
+    void append(const std::string& more) {
+        CHECK(submit(leader(), more).has_value());
+        run(one_step);
     }
     bool has_compacted(const std::string& name) { return (*this)[name].status().raft.first > 1; }
 };
@@ -116,6 +124,45 @@ TEST_CASE("a node in real time goes on while its snapshot is encoded, however lo
     c.run(std::chrono::seconds(5));
     CHECK(
         (c["a"].machine().text == std::string(large_text, 'x') + std::string(later_commands, 'y')));
+}
+
+TEST_CASE("a state keeps to its limit while a snapshot is held back, and a deletion makes room",
+          "[concurrent]") {
+    consensus::replicated_options options = early_snapshots;
+    options.max_state_bytes = 4 * large_text;
+    copied_cluster c({"a"}, options);
+    c.call("a", [](copied_node& node, auto&&...) { node.run_on({.has_real_time = true}); });
+    is_encoder_held = true;
+    const std::string more(large_text / 8, 'x');
+    for (int i = 0; i < 100 && c.submit("a", more).has_value(); ++i) c.run(one_step);
+    CHECK(c["a"].machine().text.size() >= options.max_state_bytes);
+    CHECK(c["a"].machine().text.size() <= options.max_state_bytes / 4 * 5);
+    CHECK(c.submit("a", more) == unexpected(consensus::raft_errc::state_too_large));
+    CHECK(c.count("a", consensus::replicated_event_kind::state_too_large) == 1);
+
+    c.append("-");
+    c.run(10 * options.raft.election_timeout);
+    c.append(more);
+    CHECK(c["a"].machine().text.size() == more.size());
+    CHECK(!c.has_compacted("a"));
+    is_encoder_held = false;
+    is_encoder_held.notify_all();
+}
+
+TEST_CASE("commands in flight at all nodes count against the limit of a state") {
+    constexpr std::size_t most = 100'000;
+    copied_cluster c({"a", "b", "c"}, {.max_state_bytes = most});
+    const std::string more(1'000, 'x');
+    for (int round = 0; round < 100; ++round) {
+        for (const char* const name : {"a", "b", "c"})
+            for (int i = 0; i < 200 && c.submit(name, more).has_value(); ++i) {
+            }
+        c.run(std::chrono::milliseconds(200));
+    }
+    for (const char* const name : {"a", "b", "c"}) {
+        CHECK(c[name].machine().text.size() >= most);
+        CHECK(c[name].machine().text.size() <= most / 4 * 5);
+    }
 }
 
 TEST_CASE("an encoder that throws on its thread replaces no entries", "[concurrent]") {

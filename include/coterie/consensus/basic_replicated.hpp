@@ -105,7 +105,8 @@ struct replicated_options {
     bool tells_applied = false;  ///< whether the event `applied` comes
     /// The largest encoding of a state in memory. Above it `submit` returns state_too_large, unless the machine has
     /// `bool may_grow(const command&) const` and that returns false. Encoding pauses the node in proportion to it.
-    /// A rejected `submit` measures the state again, at most once in ten election timeouts.
+    /// A rejected `submit` measures the state again, at most once in ten election timeouts. Near the limit, a node has
+    /// fewer commands in flight, and `submit` returns busy earlier.
     std::size_t max_state_bytes = std::size_t{256} << 20;
     /// Whether a snapshot of 1 MiB or more is verified on another thread. Set it to false if decoding a state, or destroying
     /// it, uses data that is shared and not thread-safe. That thread needs POSIX threads in the C library. The log is compacted
@@ -210,7 +211,7 @@ struct replicated_status {
     std::size_t under_way = 0;               ///< commands of this node without an answer
     std::size_t sessions = 0;                ///< clients that are remembered
     std::uint64_t unreadable_snapshots = 0;  ///< states that their codec did not decode
-    std::size_t state_bytes = 0;             ///< the size of a state in memory at its last snapshot
+    std::size_t state_bytes = 0;             ///< the last measured size of a state in memory
     bool is_storage_stalled =
         false;  ///< from the event `storage_stalled` until the next applied entry
 
@@ -298,9 +299,9 @@ public:
     /// process that ends forgets its commands: those without an answer may still be applied, once.
     ///
     /// Errors: busy if `max_under_way` commands have no answer, or if `max_uncommitted_bytes` of them wait here or at
-    /// the leader; too_large if a command is above its limit, or if the commands of one call are too large together;
-    /// unreadable if its codec does not decode a command, or the stored state; state_too_large; storage_failed;
-    /// needs_version; old_program; removed.
+    /// the leader, or if they may fill the state; too_large if a command is above its limit, or if the commands of one call
+    /// are too large together; unreadable if its codec does not decode a command, or the stored state; state_too_large;
+    /// storage_failed; needs_version; old_program; removed.
     [[nodiscard]] result<std::uint64_t> submit(const typename Machine::command& c, steady_time now,
                                                output& out) {
         return submit(std::span(&c, 1), now, out);
@@ -498,8 +499,13 @@ private:
     [[nodiscard]] bool is_snapshot_due() const noexcept;
     void save_state(steady_time now, output& out);
     bool save_copy_of_state(steady_time now);
-    bool has_room_for(std::span<const typename Machine::command> commands, steady_time now,
-                      output& out);
+
+    // The limit of a state in memory.
+    void note_state_size(std::size_t bytes, output& out);
+    void measure_state(steady_time now, output& out);
+    [[nodiscard]] bool may_overshoot(std::size_t bytes_in_flight) const noexcept;
+    result<void> check_room(std::span<const typename Machine::command> commands,
+                            std::size_t bytes_in_flight, steady_time now, output& out);
 
     // Time of the log.
     void pass_time(steady_time now, output& out);
@@ -517,6 +523,8 @@ private:
 
     std::size_t applied_bytes_ = 0;  // since the last snapshot
     std::size_t snapshot_bytes_ = 0;
+    std::size_t state_bytes_ = 0;       // when the state was last measured
+    std::size_t unmeasured_bytes_ = 0;  // of the entries that were applied since then
     persist_token counted_ = 0;  // The last record whose overhead was added to `applied_bytes_`.
     bool has_used_options_ = false;        // An entry of 0.1.1 was applied since the last snapshot.
     std::optional<raft_errc> stopped_by_;  // Why this node takes no part.

@@ -69,7 +69,7 @@ inline constexpr metric_name raft_metrics[] = {
     {"is_hibernating", "is_hibernating", "1 while the node hibernates."},
     {"under_way", "commands_in_flight", "Commands of this node without a response."},
     {"sessions", "sessions", "Client sessions."},
-    {"state_bytes", "state_bytes", "Size of a state in memory at its last snapshot."},
+    {"state_bytes", "state_bytes", "Last measured size of a state in memory."},
     {"is_storage_stalled", "is_storage_stalled", "1 while the state store takes no entries."},
     {"unreadable_snapshots", "unreadable_snapshots_total", "Snapshots that could not be decoded."},
     // These identify something, even if they look like numbers.

@@ -31,8 +31,6 @@ auto basic_replicated<S>::submit(std::span<const typename S::command> commands, 
     if (stopped_by_) return unexpected(*stopped_by_);
     if (raft_.is_removed()) return unexpected(raft_errc::removed);
     if (commands.size() > options_.max_under_way) return unexpected(raft_errc::too_large);
-    if (snapshot_bytes_ > options_.max_state_bytes && !has_room_for(commands, now, out))
-        return unexpected(raft_errc::state_too_large);
     std::size_t bytes = under_way_bytes_;
     for (const auto& c : commands) {
         if constexpr (detail::has_versions<S>) {
@@ -44,6 +42,8 @@ auto basic_replicated<S>::submit(std::span<const typename S::command> commands, 
         if (const result<void> good = check_(c); !good.has_value()) return unexpected(good.error());
         bytes += size;
     }
+    if (const result<void> room = check_room(commands, bytes, now, out); !room.has_value())
+        return unexpected(room.error());
     if (requests_.size() - begin_ + commands.size() > options_.max_under_way ||
         (under_way_bytes_ > 0 && bytes > options_.raft.max_uncommitted_bytes))
         return unexpected(raft_errc::busy);

@@ -52,7 +52,7 @@ replicated_status basic_replicated<S>::status() const {
             .under_way = static_cast<std::size_t>(open),
             .sessions = sessions_.size(),
             .unreadable_snapshots = unreadable_snapshots_,
-            .state_bytes = snapshot_bytes_,
+            .state_bytes = state_bytes_,
             .is_storage_stalled = is_stalled};
 }
 

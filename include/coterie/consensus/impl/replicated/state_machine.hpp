@@ -85,7 +85,9 @@ void basic_replicated<S>::settle_in_memory(steady_time now, output& out) {
 
 template <replicable_machine S>
 void basic_replicated<S>::take(std::uint64_t index, const entry& e, output& out) {
-    applied_bytes_ += detail::command_bytes(e);
+    const std::size_t bytes = detail::command_bytes(e);
+    applied_bytes_ += bytes;
+    unmeasured_bytes_ += bytes;
     if (e.client != 0) return take_command(e, out);
     if (detail::check_word::is_in(e))
         return detail::replica_digest<basic_replicated>::take_entry(*this, index, e.sequence);
@@ -162,6 +164,8 @@ auto basic_replicated<S>::load_state(std::span<const std::byte> state)
     sessions_ = std::move(decoded->first);
     machine_ = std::move(decoded->second);
     snapshot_bytes_ = state.size();
+    state_bytes_ = state.size();
+    unmeasured_bytes_ = 0;
     return {};
 }
 
@@ -172,7 +176,7 @@ bool basic_replicated<S>::is_readable(std::span<const std::byte> own_state) {
     return false;
 }
 
-// Only a snapshot measures the state, so one comes early when the state may have crossed its limit.
+// A snapshot measures the state, so one comes early when the state may have crossed its limit.
 template <replicable_machine S>
 bool basic_replicated<S>::is_snapshot_due() const noexcept {
     const std::size_t most = options_.max_state_bytes;
@@ -185,10 +189,9 @@ template <replicable_machine S>
 void basic_replicated<S>::save_state(steady_time now, output& out) {
     has_used_options_ = false;
     measure_at_ = saturating_add(now, 10 * options_.raft.election_timeout);
-    if (save_copy_of_state(now)) return;
+    if (save_copy_of_state(now)) return note_state_size(snapshot_bytes_, out);
     std::vector<std::byte> state = encode_state();
-    if (snapshot_bytes_ <= options_.max_state_bytes && state.size() > options_.max_state_bytes)
-        out.events.push_back({event(event::state_too_large, state.size())});
+    note_state_size(state.size(), out);
     snapshot_bytes_ = state.size();
     applied_bytes_ = 0;
     // The entries are the only other copy of the state.
@@ -219,20 +222,58 @@ bool basic_replicated<S>::save_copy_of_state([[maybe_unused]] steady_time now) {
     return false;
 }
 
-// Requires: the state was above its limit at the last snapshot.
 template <replicable_machine S>
-bool basic_replicated<S>::has_room_for(std::span<const typename S::command> commands,
-                                       steady_time now, output& out) {
+void basic_replicated<S>::note_state_size(std::size_t bytes, output& out) {
+    if (state_bytes_ <= options_.max_state_bytes && bytes > options_.max_state_bytes)
+        out.events.push_back({event(event::state_too_large, bytes)});
+    state_bytes_ = bytes;
+    unmeasured_bytes_ = 0;
+}
+
+// The limit cannot wait for the last snapshot, whose thread may take any time.
+template <replicable_machine S>
+void basic_replicated<S>::measure_state(steady_time now, output& out) {
+    // The output has one place for a snapshot.
+    if (!out.snapshot && !verifying_.is_in_flight()) return save_state(now, out);
+    measure_at_ = saturating_add(now, 10 * options_.raft.election_timeout);
+    if constexpr (requires { requires S::copies_on_write; }) {
+        const std::size_t size = coterie::encode(sessions_).size() + machine().encoded_size();
+        if (size <= options_.max_state_bytes) return note_state_size(size, out);
+    }
+    note_state_size(encode_state().size(), out);
+}
+
+// Returns whether the state may grow beyond five quarters of its limit. Each member may have as much in flight as this node.
+template <replicable_machine S>
+bool basic_replicated<S>::may_overshoot(std::size_t bytes_in_flight) const noexcept {
+    const std::uint64_t members = raft_.members().voters.size() + raft_.members().learners.size();
+    const std::uint64_t size =
+        std::max<std::uint64_t>(members, 1) * bytes_in_flight + state_bytes_ + unmeasured_bytes_;
+    const std::uint64_t most = options_.max_state_bytes;
+    return size > most && size - most > most / 4;
+}
+
+// `bytes_in_flight` counts these commands too.
+template <replicable_machine S>
+auto basic_replicated<S>::check_room(std::span<const typename S::command> commands,
+                                     std::size_t bytes_in_flight, [[maybe_unused]] steady_time now,
+                                     [[maybe_unused]] output& out) -> result<void> {
+    const std::size_t most = options_.max_state_bytes;
+    if (is_on_disk() || (state_bytes_ <= most && !may_overshoot(bytes_in_flight))) return {};
     if constexpr (requires { std::as_const(machine_).may_grow(commands.front()); }) {
         if (std::none_of(commands.begin(), commands.end(),
                          [this](const auto& c) { return std::as_const(machine_).may_grow(c); }))
-            return true;
+            return {};
     }
-    // The commands since then may have made room. The output has one place for a snapshot.
+    // The commands since the last measurement may have made room, or taken less than their size.
     if constexpr (encodable<S>)
-        if (applied_bytes_ > 0 && now >= measure_at_ && !out.snapshot && !verifying_.is_in_flight())
-            save_state(now, out);
-    return snapshot_bytes_ <= options_.max_state_bytes;
+        if (state_bytes_ > most ? unmeasured_bytes_ > 0 && now >= measure_at_
+                                : unmeasured_bytes_ > most / 8)
+            measure_state(now, out);
+    if (state_bytes_ > most) return unexpected(raft_errc::state_too_large);
+    // Without a command in flight, no answer would end the wait.
+    if (under_way_bytes_ > 0 && may_overshoot(bytes_in_flight)) return unexpected(raft_errc::busy);
+    return {};
 }
 
 // The leader's clock moves the time of the log, while there are sessions that could end.
