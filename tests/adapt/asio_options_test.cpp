@@ -199,6 +199,8 @@ TEST_CASE("options of a store server") {
     SET_ALONE(good, max_requests) = test::no_size_limit;
     SET_ALONE(good, max_request_bytes) = 1'000;
     SET_ALONE(good, max_request_bytes) = test::no_size_limit;
+    SET_ALONE(good, max_unfinished) = std::size_t{8} << 20;
+    SET_ALONE(good, max_unfinished) = test::no_size_limit;
     SET_ALONE(good, max_unsent) = 0;
     SET_ALONE(good, max_unsent) = test::no_size_limit;
     SET_ALONE(good, times.silence) = test::no_time_limit;
@@ -211,6 +213,7 @@ TEST_CASE("options of a store server") {
     SET_ALONE(bad, max_clients) = 0;
     SET_ALONE(bad, max_requests) = 0;
     SET_ALONE(bad, max_request_bytes) = 0;
+    SET_ALONE(bad, max_unfinished) = 1'000;
     SET_ALONE(bad, times.silence) = seconds(0);
     test::check_bad(bad, [](const options& o, const std::string& text) {
         asio::io_context io;

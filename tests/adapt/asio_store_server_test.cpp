@@ -269,6 +269,27 @@ TEST_CASE("A frame that does not end is given up") {
     CHECK(store.status().clients == 0);
 }
 
+TEST_CASE("Unfinished requests of all clients have a limit, and the oldest make room") {
+    // Each takes 4 MiB of the default 256 MiB.
+    served_store store({.times = {.message_timeout = 1h, .silence = 1h}});
+    std::vector<std::byte> begun = test::framed(std::vector<std::byte>(4'190'000));
+    begun.pop_back();
+    std::vector<std::unique_ptr<raw_client>> slow;
+    for (int i = 0; i < 80; ++i) {
+        slow.push_back(std::make_unique<raw_client>(store.address()));
+        slow.back()->greet();
+        slow.back()->send_raw(begun);
+    }
+    for (int i = 0; i < 10'000 && store.status().clients > 64; ++i)
+        std::this_thread::sleep_for(1ms);
+    REQUIRE(store.status().clients == 64);
+    slow.front()->wait_for_end();
+    CHECK(store.refusals().find("max_unfinished") != std::string::npos);
+    asker other;
+    CHECK(other.ask(store.address(), put_value("key", std::string(1'000'000, 'x'))).error ==
+          store_errc::none);
+}
+
 TEST_CASE("A client that reads no answers is given up") {
     served_store store({.max_unsent = std::size_t{8} << 20});
     asker other;

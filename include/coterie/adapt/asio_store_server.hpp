@@ -70,6 +70,8 @@ struct store_server_options {
     bool allow_open_network = false;
     /// The certificates for mutual TLS, from adapt/tls.hpp. Each client then needs a certificate of one of its CAs.
     std::shared_ptr<tls_context> tls = nullptr;
+    /// Bytes of requests that have not arrived whole, of all clients together. The oldest then loses its connection.
+    std::size_t max_unfinished = std::size_t{256} << 20;
 
     /// Returns the name of the first invalid option and what was expected, or null.
     [[nodiscard]] const char* find_bad() const noexcept {
@@ -78,6 +80,8 @@ struct store_server_options {
         if (max_clients == 0) return "max_clients: expected more than 0";
         if (max_requests == 0) return "max_requests: expected more than 0";
         if (max_request_bytes == 0) return "max_request_bytes: expected more than 0";
+        if (max_unfinished < 2 * detail::store_stream::max_request)
+            return "max_unfinished: expected 8 MiB or more";
         return times.find_bad();
     }
 };
@@ -131,8 +135,8 @@ public:
         accept();
         check_streams();
     }
-    /// Sets a handler for log lines about clients with a wrong key or certificate. It gets each cause at most once in 10
-    /// seconds. It also gets the warnings about the own certificate, which otherwise go to stderr.
+    /// Sets a handler for log lines about clients with a wrong key or certificate, or above `max_unfinished`. It gets each
+    /// cause at most once in 10 seconds. It also gets the warnings about the own certificate, which otherwise go to stderr.
     void on_refusal(callback<void(std::string_view)> handler) {
         has_refusal_handler_ = static_cast<bool>(handler);
         refusal_handler_.set(std::move(handler));
@@ -175,12 +179,14 @@ private:
     void accept();
     void accepted(detail::tcp_socket socket);
     bool has_room();
+    void limit_unfinished();
     void check_streams();
     void check_certificates(steady_time now);
     void receive(std::uint64_t from, message&& m);
     void answer(const coordination::server_event& e);
     void send(clients::iterator to, std::uint64_t number, coordination::reply answer);
     void lose(clients::iterator which, detail::stream_end why);
+    void refuse(const detail::frame_socket& socket, const char* cause);
     void end(clients::iterator which);
 
     executor_type on_;
@@ -262,7 +268,8 @@ inline void store_server::accepted(detail::tcp_socket socket) {
             .received = [this, number](message&& m) { receive(number, std::move(m)); },
             .ended = [this, number](detail::stream_end why) { lose(clients_.find(number), why); }});
     clients_.emplace(number, client{stream, {}});
-    stream->accept(std::move(socket), detail::begin_tls(options_.tls, detail::tls_role::server));
+    stream->accept(std::move(socket), detail::begin_tls(options_.tls, detail::tls_role::server),
+                   [this] { limit_unfinished(); });
 }
 
 // Who has not proven anything makes room for who comes later.
@@ -274,6 +281,26 @@ inline bool store_server::has_room() {
     if (oldest == clients_.end()) return false;
     end(oldest);
     return true;
+}
+
+inline void store_server::limit_unfinished() {
+    while (true) {
+        std::size_t bytes = 0;
+        auto oldest = clients_.end();
+        steady_time oldest_since = steady_time::max();
+        for (auto at = clients_.begin(); at != clients_.end(); ++at) {
+            const detail::frame_socket& socket = at->second.stream->socket();
+            bytes += socket.unfinished();
+            const steady_time since = socket.frame_since().value_or(steady_time::max());
+            if (since >= oldest_since) continue;
+            oldest = at;
+            oldest_since = since;
+        }
+        if (bytes <= options_.max_unfinished || oldest == clients_.end()) return;
+        const auto stream = oldest->second.stream;
+        end(oldest);
+        refuse(stream->socket(), "its request was the slowest when max_unfinished was reached");
+    }
 }
 
 inline void store_server::check_streams() {
@@ -307,7 +334,10 @@ inline void store_server::lose(clients::iterator which, detail::stream_end why) 
     const detail::frame_socket& socket = stream->socket();
     const char* const cause = why == detail::stream_end::refused ? "it has another key or protocol"
                                                                  : socket.tls_failure();
-    if (cause == nullptr) return;
+    if (cause != nullptr) refuse(socket, cause);
+}
+
+inline void store_server::refuse(const detail::frame_socket& socket, const char* cause) {
     ++refused_;
     const steady_time now = boottime_clock::now();
     if (now < quiet_until_[cause]) return;

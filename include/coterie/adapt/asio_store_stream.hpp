@@ -116,9 +116,10 @@ public:
     store_stream& operator=(const store_stream&) = delete;
     ~store_stream() { close(); }
 
-    /// Begins as a server, with a client that has connected.
-    void accept(tcp_socket socket, std::unique_ptr<tls_stream> tls) {
+    /// Begins as a server, with a client that has connected. See `frame_socket::on_growth`.
+    void accept(tcp_socket socket, std::unique_ptr<tls_stream> tls, callback<void()> on_growth) {
         use(std::move(socket), std::move(tls));
+        socket_->on_growth(std::move(on_growth));
         socket_->receive();
     }
     /// Begins as a client.
@@ -149,10 +150,13 @@ public:
         text_.clear();
         writer w(text_);
         encode_to(w, m);
-        if (text_.size() > (is_client_ ? max_request : max_answer)) return false;
-        put(text_);
-        socket_->flush_soon();
-        return true;
+        const bool fits = text_.size() <= (is_client_ ? max_request : max_answer);
+        if (fits) {
+            put(text_);
+            socket_->flush_soon();
+        }
+        if (text_.capacity() > most_kept) text_ = std::vector<std::byte>();
+        return fits;
     }
 
     /// Ends it if the other end takes too long. Tells that this end lives. `by` says how late the check is.
@@ -180,6 +184,7 @@ private:
         open,
         over,
     };
+    static constexpr std::size_t most_kept = std::size_t{64} << 10;  // by a buffer between messages
 
     void use(tcp_socket socket, std::unique_ptr<tls_stream> tls) {
         socket_ = std::make_shared<frame_socket>(
@@ -241,6 +246,7 @@ private:
         auto m = r.read<message>();
         if (!m.has_value() || !r.finish() || m->is_answer != is_client_)
             return end(stream_end::lost);
+        if (payload.size() > most_kept) talk_.free_payload();
         tell_.received(*std::move(m));
     }
 

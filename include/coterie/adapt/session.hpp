@@ -135,6 +135,9 @@ public:
     [[nodiscard]] expected<received, session_errc> receive(std::span<const std::byte> packet,
                                                            std::vector<std::byte>& reply);
 
+    /// Frees the memory that `receive` has used for a payload, which is invalid then.
+    void free_payload() noexcept { opened_ = std::vector<std::byte>(); }
+
     /// Appends the packet of a payload. Requires: `payload` is no part of `packet`.
     ///
     /// Errors: not_established, forked, no_key; then nothing is appended.

@@ -96,6 +96,11 @@ public:
     /// Gives the connection another owner from the next frame on. Requires: the caller is the handler `frame`.
     void hand_over(handlers to) { next_owner_ = std::move(to); }
 
+    /// Sets a handler that is called when the buffer has grown for a large frame. It may close the connection.
+    void on_growth(callback<void()> handler) { on_growth_ = std::move(handler); }
+    /// Bytes of the buffer for the frame that is arriving, or 0 between frames.
+    [[nodiscard]] std::size_t unfinished() const noexcept { return end_ > 0 ? arrived_.size() : 0; }
+
     /// Larger frames are allowed from now on, or only smaller ones.
     void set_max_frame(std::size_t bytes) noexcept { max_frame_ = bytes; }
 
@@ -298,7 +303,11 @@ private:
     // The buffer grows with the bytes that have come, not with what a frame says of itself.
     void make_room(std::size_t begin, std::size_t needed) {
         const std::size_t useful = std::max(needed, batch);
-        if (end_ == arrived_.size() && end_ < useful) arrived_.resize(std::min(useful, 2 * end_));
+        const bool grows = end_ == arrived_.size() && end_ < useful;
+        if (grows) {
+            arrived_.reserve(std::min(useful, 2 * end_));  // `resize` alone may take more
+            arrived_.resize(std::min(useful, 2 * end_));
+        }
         std::copy(arrived_.begin() + static_cast<std::ptrdiff_t>(begin),
                   arrived_.begin() + static_cast<std::ptrdiff_t>(end_), arrived_.begin());
         end_ -= begin;
@@ -308,6 +317,7 @@ private:
             return;
         }
         if (!frame_since_.has_value()) frame_since_ = boottime_clock::now();
+        if (grows && arrived_.size() > batch && on_growth_) on_growth_();
     }
 
     void write() {
@@ -335,6 +345,7 @@ private:
     std::size_t max_frame_;
     handlers on_;
     handlers next_owner_;
+    callback<void()> on_growth_;
     udp::endpoint remote_;
     bool is_connected_ = false;
     bool is_closed_ = false;
