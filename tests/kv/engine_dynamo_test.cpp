@@ -22,6 +22,7 @@
 #include <coterie/core/host.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/sim/host.hpp>
+#include <coterie/sim/latency.hpp>
 #include <coterie/sim/nemesis.hpp>
 #include <coterie/sim/world.hpp>
 #include <coterie/trace/node_id.hpp>
@@ -668,6 +669,77 @@ TEST_CASE("an answer of many large texts has a limit", "[engine_dynamo]") {
     read.resize(500, "large");
     CHECK(all.reply_to(1, read).starts_with("-ERR response too large"));
     CHECK(all.reply_to(1, {"MGET", "large"}).size() > large.size());
+}
+
+namespace {
+
+/// Sends a pipeline to the second node. Returns the most keys that this node has in flight until it replies.
+int most_in_flight(cluster& all, const std::vector<words>& commands) {
+    int most = 0;
+    const auto is_looking = std::make_shared<bool>(true);
+    const std::function<void()> look = [&] {
+        most = std::max(most, std::stoi(all.status_of(1, "under_way")));
+        all.world.after(100us, [&look, is_looking] {
+            if (*is_looking) look();
+        });
+    };
+    look();
+    CHECK(all.replies_to(1, commands) != "nothing");
+    *is_looking = false;
+    return most;
+}
+
+}  // namespace
+
+TEST_CASE("each command fetches few large values at a time, and many small ones",
+          "[engine_dynamo]") {
+    const words command =
+        GENERATE(words{"EXISTS"}, words{"TYPE"}, words{"TTL"}, words{"DEL"}, words{"EXPIRE", "100"},
+                 words{"PERSIST"}, words{"INCR"}, words{"SET", "x"}, words{"SET", "x", "KEEPTTL"},
+                 words{"SCARD"}, words{"SISMEMBER", "m"}, words{"SADD", "m"}, words{"SREM", "m"});
+    const bool is_large = GENERATE(true, false);
+    CAPTURE(command, is_large);
+    cluster all(1, 3);
+    all.world.run_for(1s);
+    const bool is_of_set = command.front().starts_with('S') && command.front() != "SET";
+    std::vector<words> pipeline;
+    for (int i = 0; i < 200; ++i) {
+        const std::string key = std::to_string(i);
+        // Of these, 55 make the 8 MiB that a node fetches at a time.
+        if (is_large)
+            REQUIRE(!is_error(
+                all.reply_to(0, {is_of_set ? "SADD" : "SET", key, std::string(150'000, 'x')})));
+        words& next = pipeline.emplace_back(command);
+        next.insert(next.begin() + 1, key);
+    }
+    CHECK((most_in_flight(all, pipeline) <= 56) == is_large);
+}
+
+TEST_CASE("reads that time out make no room for more, and their command ends", "[engine_dynamo]") {
+    cluster all(1, 3);
+    all.world.run_for(1s);
+    all.world.partition({{1}, {0, 2}});
+    words command{GENERATE("EXISTS", "MGET", "DEL")};
+    for (int i = 0; i < 10'000; ++i) command.push_back(std::to_string(i));
+    CHECK(most_in_flight(all, {command}) <= 16);
+    CHECK(std::stoi(all.status_of(1, "reads")) <= 16);
+}
+
+TEST_CASE("a long read lets other clients pass, and ends after five seconds", "[engine_dynamo]") {
+    cluster all(1, 3);
+    all.world.run_for(1s);
+    REQUIRE(all.reply_to(0, {"SET", "large", std::string(1'000'000, 'x')}) == "+OK\r\n");
+    all.world.links().set_profile({.delay = sim::latency::constant(50ms)});
+    words command(1'000, "large");
+    command.front() = "EXISTS";
+    std::string reply;
+    all.ask(1, command, [&](std::string r) { reply = std::move(r); });
+    CHECK(all.reply_to(1, {"SET", "small", "1"}) == "+OK\r\n");
+    CHECK(all.replies_to(1, std::vector<words>(20, {"TTL", "small"})).starts_with(":-1\r\n"));
+    CHECK(reply.empty());
+    all.world.run_for(6s);
+    CHECK(all.status_of(1, "waiting") == "0");
+    CHECK(std::stoi(all.status_of(1, "reads")) < 1'000);
 }
 
 TEST_CASE("a node that was told of another number of copies does no harm", "[engine_dynamo]") {

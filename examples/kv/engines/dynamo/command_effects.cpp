@@ -44,7 +44,6 @@ void command_runner::on_value(step s, const entry& found) {
                 reply = nil;
             t.size += reply.size();
             s.of->size += reply.size();
-            usual_size_ = std::max(reply.size(), usual_size_ - usual_size_ / 16);
             if (t.size <= most_answer) break;
             t.parts.clear();
             return fail(s, std::string(too_large_answer), true);
@@ -69,7 +68,6 @@ void command_runner::on_value(step s, const entry& found) {
             if (type != entry_type::none)
                 for (const std::string& m : found.members()) append_bulk(t.reply, m);
             s.of->size += t.reply.size();
-            usual_size_ = std::max(t.reply.size(), usual_size_ - usual_size_ / 16);
             break;
         case action::contains:
             t.count = type == entry_type::set && found.members().contains(o.values.front());

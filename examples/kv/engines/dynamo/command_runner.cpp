@@ -5,7 +5,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
@@ -42,6 +41,8 @@ using coterie::replication::outcome;
 namespace {
 
 constexpr std::size_t most_together = 256;  // keys of commands that are under way for one client
+constexpr std::size_t least_under_way = 8;  // keys, however large their values are
+constexpr std::size_t sets_per_sample = 16;
 constexpr unsigned most_attempts =
     5;  // of a change that a replica refuses, since the key has changed
 constexpr auto most_patience =
@@ -62,7 +63,9 @@ std::size_t command_runner::execute(std::span<operation> commands, reply_handler
     while (count < commands.size() && (count == 0 || keys < most_together) &&
            is_free(commands.first(count), commands[count]))
         keys += commands[count++].keys.size();
-    const std::shared_ptr<batch> all(new batch{.tasks = {},
+    const std::shared_ptr<batch> all(new batch{.number = ++batches_,
+                                               .keys = keys,
+                                               .tasks = {},
                                                .left = count,
                                                .now = command_time(*node_, options_),
                                                .began = node_->now(),
@@ -127,12 +130,32 @@ void command_runner::begin(const std::shared_ptr<batch>& all, std::uint32_t plac
 std::size_t command_runner::most_under_way() const {
     constexpr std::size_t most_bytes = std::size_t{8} << 20;
     return std::min(options_.max_under_way,
-                    std::max<std::size_t>(most_bytes / (usual_size_ + 1), 8));
+                    std::max<std::size_t>(most_bytes / (usual_size_ + 1), least_under_way));
 }
 
 bool command_runner::has_room_for(const step& s) const {
-    return waiting_.size() < most_under_way() &&
-           (!returns_values(s.what().what) || values_.has_room());
+    return waiting_.size() < most_under_way() && (!fetches(s.what()) || values_.has_room());
+}
+
+bool command_runner::fetches(const operation& o) const {
+    return o.what != action::set || o.keeps_deadline || reads_first(options_);
+}
+
+void command_runner::note_size(const entry& found) {
+    usual_size_ = std::max(found.estimated_bytes(), usual_size_ - usual_size_ / 16);
+}
+
+void command_runner::sample_size(const std::string& key) {
+    if (++unsampled_ < sets_per_sample || waiting_.size() + 1 < least_under_way) return;
+    unsampled_ = 0;
+    map_->read(key, {.r = 1, .repair = coterie::replication::read_repair::none},
+               [this](const auto& found) {
+                   if (!found.has_value()) return;
+                   note_size(*found);
+                   // So the window doubles with each sample's round trip, and need not wait for disks.
+                   values_.widen(2 * sets_per_sample, node_->now());
+                   go_on();
+               });
 }
 
 bool command_runner::skips(const step& s) {
@@ -144,7 +167,8 @@ bool command_runner::skips(const step& s) {
 
 void command_runner::start(step s) {
     const operation& o = s.what();
-    if (skips(s)) return finish_key(s);
+    // The other keys of a command that has failed would only load the replicas.
+    if (skips(s) || (s.others.empty() && !s.command().error.empty())) return finish_key(s);
     if (can_gather(o) && !s.leads) {
         crowd& c = crowds_[{o.what, s.name()}];
         if (c.under_way > 0) {
@@ -156,16 +180,22 @@ void command_runner::start(step s) {
     }
     if (s.others.empty() && is_late(s)) return refuse_late(s);
     if (o.what != action::set || o.keeps_deadline) return read(std::move(s));
+    if (reads_first(options_)) sample_size(s.name());
     const entry_update u = text_update(o.values[s.key], o.number);
     write(std::move(s), u);
 }
 
 bool command_runner::is_late(const step& s) const {
-    return node_->now() - s.of->began > most_patience && s.command().left == s.what().keys.size();
+    return node_->now() - s.of->began > most_patience &&
+           (!is_write(s.what().what) || s.command().left == s.what().keys.size());
 }
 
 void command_runner::refuse_late(const step& s) {
-    fail(s, "BUSY the command has waited too long behind others. Try again later", true);
+    const bool has_begun = s.command().left < s.what().keys.size();
+    fail(s,
+         has_begun ? "TIMEOUT the command has read for 5 s; ask for fewer keys at a time"
+                   : "BUSY the command has waited too long behind others. Try again later",
+         true);
 }
 
 step command_runner::join(std::vector<step> some) {
@@ -196,9 +226,9 @@ void command_runner::end_turn(const crowd_name& name) {
 
 void command_runner::go_on() {
     while (!queue_.empty() && !is_paused_ && has_room_for(queue_.front())) {
-        step s = std::move(queue_.front());
-        queue_.pop_front();
-        start(std::move(s));
+        const std::size_t before = waiting_.size();
+        start(queue_.take());
+        if (waiting_.size() > before) queue_.pass_turn();
     }
 }
 
@@ -226,7 +256,7 @@ void command_runner::send(step s, F request) {
     const auto why = map_->call([&](entry_map& m, steady_time now, auto& out) {
         const auto number = request(s, m, now, out);
         if (!number.has_value()) return std::optional<not_sent>(number.error());
-        if (returns_values(s.what().what)) values_.begin_read(now);
+        if (fetches(s.what())) values_.begin_read(now);
         waiting_.emplace(*number,
                          std::move(s));  // before the call ends: then the answer may come
         return std::optional<not_sent>();
@@ -248,8 +278,7 @@ bool command_runner::on_answer(const entry_answer& a) {
     auto found = waiting_.extract(a.request);
     if (!found) return false;
     step& s = found.mapped();
-    if (returns_values(s.what().what))
-        values_.end_read(a.result == outcome::ok, queue_.size(), node_->now());
+    if (fetches(s.what())) values_.end_read(a.result == outcome::timeout, node_->now());
     if (a.result != outcome::ok) {
         on_failure(std::move(s), a.result);
     } else if (s.is_write) {
@@ -272,6 +301,7 @@ bool command_runner::on_answer(const entry_answer& a) {
         note(s);
         finish_key(s);
     } else {
+        note_size(a.value);
         on_value(std::move(s), a.value);
     }
     go_on();

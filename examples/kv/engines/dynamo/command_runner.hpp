@@ -6,7 +6,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <map>
 #include <memory>
 #include <span>
@@ -23,6 +22,7 @@
 #include "kv/engines/dynamo/engine_dynamo.hpp"
 #include "kv/engines/dynamo/entry.hpp"
 #include "kv/engines/dynamo/read_window.hpp"
+#include "kv/engines/dynamo/step_queue.hpp"
 #include "kv/engines/engine.hpp"
 #include "kv/engines/operation.hpp"
 
@@ -56,10 +56,15 @@ private:
     /// Keys at a time. Too many large texts would be too late, and more than may wait for a node.
     [[nodiscard]] std::size_t most_under_way() const;
     [[nodiscard]] bool has_room_for(const step& s) const;
+    /// Returns whether the replicas send the stored value for this command.
+    [[nodiscard]] bool fetches(const operation& o) const;
+    void note_size(const entry& found);
+    /// The map keeps to itself the value that it fetches before a SET. So this reads some of those keys, to learn their sizes.
+    void sample_size(const std::string& key);
     /// Returns whether nobody wants the value of a key: its array is too large, or its batch has enough replies without its command.
     [[nodiscard]] static bool skips(const step& s);
     void start(step s);
-    /// Whether nothing of its command was done for long. The client may have gone.
+    /// Whether its command has waited for long, and is a read or has not begun. The client may have gone.
     [[nodiscard]] bool is_late(const step& s) const;
     void refuse_late(const step& s);
     /// Some of a crowd go on together. The last one stands for all.
@@ -96,14 +101,16 @@ private:
     coterie::hosted<entry_map>* map_;
     dynamo_engine_options options_;
     std::unordered_map<std::uint64_t, step> waiting_;  // by their requests
-    std::deque<step> queue_;
+    step_queue queue_;
+    std::uint64_t batches_ = 0;
     read_window values_;
     std::map<crowd_name, crowd> crowds_;
     std::size_t gathered_ = 0;  // that wait in crowds
     coterie::steady_time joined_at_ =
         coterie::steady_time::min();  // when a node last came into reach
     bool is_paused_ = false;
-    std::size_t usual_size_ = 0;  // of texts that were read lately: rather that of the large ones
+    std::size_t unsampled_ = 0;   // SETs since the last sample
+    std::size_t usual_size_ = 0;  // of values that were read lately: rather that of the large ones
 };
 
 }  // namespace kv::dynamo

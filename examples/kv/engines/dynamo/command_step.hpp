@@ -56,6 +56,8 @@ struct task {
 
 /// Commands that are carried out together.
 struct batch {
+    std::uint64_t number;  // Later batches have higher ones.
+    std::size_t keys;      // of all its commands
     std::vector<task> tasks;
     std::size_t left;
     std::optional<std::int64_t> now;  // the cluster time, from the moment at which there is one
@@ -110,14 +112,19 @@ inline std::optional<std::int64_t> command_time(const coterie::host& node,
     return cluster_milliseconds(node, o.r == 1 || o.w == 1);
 }
 
+/// Returns whether the map reads a key before it writes a SET or a DEL.
+///
+/// The only node of a ring needs no read first. Its replica refuses a write that an entry from before a step of the
+/// clock would hide, and the map then reads that entry and writes again.
+inline bool reads_first(const dynamo_engine_options& o) {
+    return o.nodes.size() > 1 && o.r + o.w > o.n;
+}
+
 /// A SET or a DEL is later than all that has ended, whatever the clocks say. Other changes carry what they are made on.
 inline coterie::replication::write_options how_to_write(const dynamo_engine_options& o,
                                                         const entry_update& u) {
-    // The only node of a ring needs no read first. Its replica refuses a write that an entry from before a step of the
-    // clock would hide, and the map then reads that entry and writes again.
-    const bool reads_first = o.nodes.size() > 1 && o.r + o.w > o.n;
     return {.w = o.w,
-            .is_atomic = u.what == entry_update::kind::replace && reads_first,
+            .is_atomic = u.what == entry_update::kind::replace && reads_first(o),
             .is_durable = o.syncs};
 }
 

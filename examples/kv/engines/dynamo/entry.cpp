@@ -54,6 +54,18 @@ std::size_t entry::content_bytes() const {
     return sum;
 }
 
+std::size_t entry::estimated_bytes() const {
+    constexpr std::size_t most_counted = 256;
+    std::size_t bytes = 0, counted = 0;
+    for (const std::string& m : members()) {
+        bytes += sizeof m + m.size();
+        if (++counted < most_counted) continue;
+        bytes = bytes / counted * members().size();
+        break;
+    }
+    return bytes + (base_.text.has_value() ? base_.text->size() : 0);
+}
+
 std::optional<std::int64_t> entry::number() const {
     const auto first = number_of(base_.text);
     if (!first.has_value()) return std::nullopt;

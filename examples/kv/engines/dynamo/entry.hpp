@@ -113,6 +113,8 @@ public:
     }
     /// The bytes of its text and its members, also after its deadline.
     [[nodiscard]] std::size_t content_bytes() const;
+    /// Returns about the bytes that it takes in memory. The first members of a large set stand for the others.
+    [[nodiscard]] std::size_t estimated_bytes() const;
     /// Who has replaced the key last, and when.
     [[nodiscard]] const coterie::replication::write_stamp& replaced() const noexcept {
         return base_.since;

@@ -3,6 +3,7 @@
 
 // Limits the values that the engine dynamo fetches at a time, as TCP's slow start does.
 //
+// A read fetches the whole value, however short the reply to its command is.
 // Nobody knows the size of a value before it is read. A sudden burst of reads therefore begins with a few, and doubles with each
 // round trip. By then the first values have told how many may follow.
 
@@ -23,13 +24,20 @@ public:
         if (is_in_use()) valid_until_ = now + lifetime;
     }
 
-    /// A read without a quorum says nothing about sizes, and the others should not fail one window after another.
-    void end_read(bool has_value, std::size_t queued, coterie::steady_time now) {
-        if (is_in_use()) {
-            size_ += has_value ? 1 : queued;
-            valid_until_ = now + lifetime;
-        }
+    void end_read(bool has_timed_out, coterie::steady_time now) {
+        // The replicas may still work on a read that has timed out.
+        if (!has_timed_out)
+            widen(1, now);
+        else if (size_ > first_size)
+            --size_;
         --in_flight_;
+    }
+
+    /// Makes room for further reads, if the window is in use.
+    void widen(std::size_t reads, coterie::steady_time now) {
+        if (!is_in_use()) return;
+        size_ += reads;
+        valid_until_ = now + lifetime;
     }
 
 private:
