@@ -91,6 +91,7 @@ public:
     }
     using session::end;
     using session::go_on;  // when what was sent slowly has arrived
+    using session::refuse_unfinished;
 
     bool reads_slowly = false;
 

@@ -8,6 +8,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include <nlohmann/json.hpp>
 
@@ -197,6 +198,70 @@ TEST_CASE("a client that reads no replies is answered no more") {
     for (int i = 0; i < 1'000 && !client->is_reading(); ++i) client->go_on();
     CHECK(client->is_reading());
     CHECK(client->sent().size() == 1'000 * (100'000 + 11 + 7));
+}
+
+TEST_CASE("what a client has sent counts until it is answered or refused") {
+    local_node node;
+    node.engine.is_slow = true;
+    const auto client = connect(node);
+    const std::string value(50'000, 'x');
+    const std::string command = sent({"SET", "a", value});
+    // The beginning of a request, and its rest.
+    const auto [begun, rest] =
+        GENERATE_COPY(std::pair(command.substr(0, command.size() - 2), std::string("\r\n")),
+                      std::pair("SET a " + value, std::string("x\r\n")),
+                      std::pair("MULTI\r\n" + command + "*1\r\n$4\r\nEX", std::string("EC\r\n")));
+    client->take(begun);
+    CHECK(node.shared->held > value.size());
+    client->sent().clear();
+    SECTION("answered") {
+        client->take(rest);
+        CHECK(node.shared->held > value.size());
+        node.engine.finish();
+        CHECK(client->sent().ends_with("+OK\r\n"));
+    }
+    SECTION("refused") {
+        client->refuse_unfinished("no room");
+        CHECK(node.shared->held < kv::session::most_idle);
+        client->take(rest + "EXISTS a\r\n");
+        node.engine.finish();
+        CHECK(client->sent().starts_with(begun.starts_with("MULTI") ? "-EXECABORT " : "-BUSY "));
+        CHECK(client->sent().ends_with(" no room\r\n:0\r\n"));
+    }
+    CHECK(node.shared->held < kv::session::most_idle);
+}
+
+TEST_CASE("a client's name has a limit") {
+    const local_node node;
+    const auto client = connect(node);
+    const std::string name(1'024, 'n');
+    client->take(sent({"CLIENT", "SETNAME", name}) + sent({"CLIENT", "SETNAME", name + "n"}) +
+                 sent({"HELLO", "2", "SETNAME", name + "n"}) + "CLIENT GETNAME\r\n");
+    CHECK(client->sent() == "+OK\r\n" +
+                                repeated("-ERR too long a name: at most 1024 bytes\r\n", 2) +
+                                "$1024\r\n" + name + "\r\n");
+}
+
+TEST_CASE("after a refused SELECT no command reaches the keys, until SELECT 0 or RESET") {
+    const local_node node;
+    const auto client = connect(node);
+    const auto reply_to = [&](const std::string& commands) {
+        client->sent().clear();
+        client->take(commands + "\r\n");
+        return client->sent();
+    };
+    const std::string refusal =
+        "-ERR SELECT was refused on this connection, and only database 0 exists; send SELECT 0 to "
+        "use it\r\n";
+    REQUIRE(reply_to("SET a 0") == "+OK\r\n");
+    const std::string select = GENERATE("SELECT 1", "SELECT one");
+    CHECK(reply_to(select + "\r\nSET a 1").ends_with(refusal));
+    for (const char* const command : {"GET a", "DEL a", "SCAN 0"})
+        CHECK(reply_to(command) == refusal);
+    CHECK(reply_to("MULTI\r\nINCR a\r\nEXEC").starts_with("+OK\r\n" + refusal + "-EXECABORT "));
+    CHECK(reply_to("PING") == "+PONG\r\n");
+    const std::string way_out = GENERATE("SELECT 0", "RESET");
+    CHECK(reply_to(way_out + "\r\nGET a").ends_with("\r\n$1\r\n0\r\n"));
 }
 
 TEST_CASE("a HELLO that is refused changes nothing") {

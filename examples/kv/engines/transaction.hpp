@@ -38,6 +38,8 @@ public:
 
     /// Returns whether commands are being queued.
     [[nodiscard]] bool is_open() const noexcept { return is_open_; }
+    /// Returns the bytes that the queued commands take in memory.
+    [[nodiscard]] std::size_t held_bytes() const noexcept { return commands_.empty() ? 0 : bytes_; }
     /// Begins to queue commands.
     void open() noexcept { is_open_ = true; }
 

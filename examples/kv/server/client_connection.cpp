@@ -7,7 +7,9 @@
 #include <chrono>
 #include <cstddef>
 #include <memory>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include <asio/buffer.hpp>
@@ -20,6 +22,14 @@
 #include "kv/server/session.hpp"
 
 namespace kv {
+
+namespace {
+
+constexpr std::chrono::milliseconds retry_interval{20};  // of a paused connection
+constexpr std::string_view no_memory =
+    "the commands of all clients are at their limit for memory; nothing was done; try again";
+
+}  // namespace
 
 client_connection::client_connection(std::shared_ptr<connected_service> shared,
                                      asio::ip::tcp::socket socket)
@@ -34,6 +44,7 @@ client_connection::~client_connection() {
     shared_->unsent -= unsent_;
     shared_->backlog -= backlog_bytes_;
     shared_->connections.erase(this);
+    end_finishing();
     if (backup_cancellation().empty()) return;
     // The engine may be on the stack, or gone. It is neither when the event loop runs a handler.
     // NOLINTNEXTLINE(misc-include-cleaner): asio/post.hpp has it
@@ -58,6 +69,8 @@ void client_connection::close() {
     shared_->backlog -= std::exchange(backlog_bytes_, 0);
     std::string().swap(replies());
     backlog_.clear();
+    refuse_unfinished(no_memory);
+    end_finishing();
 }
 
 std::shared_ptr<client_connection> client_connection::self() {
@@ -67,6 +80,10 @@ std::shared_ptr<client_connection> client_connection::self() {
 // It waits without a buffer, so that an idle client takes none.
 void client_connection::read() {
     is_reading_ = true;
+    if (unfinished_bytes() <= most_idle)
+        end_finishing();
+    else if (!unfinished_from_.has_value())
+        unfinished_from_ = std::chrono::steady_clock::now();
     if (!backlog_.empty())
         // NOLINTNEXTLINE(misc-include-cleaner): asio/post.hpp has it
         return asio::post(socket_.get_executor(), [me = self()] { me->read_now(); });
@@ -77,6 +94,9 @@ void client_connection::read() {
 }
 
 void client_connection::read_now() {
+    if (!socket_.is_open()) return;
+    const std::size_t room = backlog_.empty() ? find_room() : backlog_.front().size();
+    if (room == 0) return pause();
     is_reading_ = false;
     if (!backlog_.empty()) {
         const std::string first = std::move(backlog_.front());
@@ -86,12 +106,54 @@ void client_connection::read_now() {
         return receive(first);
     }
     asio::error_code error;
-    const std::size_t size = socket_.read_some(asio::buffer(shared_->buffer), error);
+    const std::size_t size = socket_.read_some(asio::buffer(shared_->buffer, room), error);
     if (error == asio::error::would_block) return read();
     if (!error) receive({shared_->buffer.data(), size});
 }
 
+/// Returns the bytes that may be read now.
+std::size_t client_connection::find_room() {
+    connected_service& all = *shared_;
+    if (all.command_bytes() < nearly_full) return all.buffer.size();
+    if (unfinished_bytes() <= most_idle && all.command_bytes() < max_shared) return most_idle;
+    // This client has sent more, so it has not stalled.
+    const auto began = std::exchange(unfinished_from_, std::nullopt);
+    if (const time_point now = std::chrono::steady_clock::now(); now >= all.next_search) {
+        const auto has_commands = [](const client_connection& c) { return c.holds_commands(); };
+        while (all.command_bytes() >= nearly_full && evict_slowest(has_commands, now - patience)) {
+        }
+        if (all.command_bytes() >= nearly_full) all.next_search = now + retry_interval;
+    }
+    if (all.command_bytes() >= max_shared) return 0;
+    if (all.command_bytes() >= nearly_full) {
+        if (all.finishing != nullptr && all.finishing != this) return 0;
+        all.finishing = this;
+    }
+    unfinished_from_ = began;
+    return all.buffer.size();
+}
+
+void client_connection::pause() {
+    const time_point now = std::chrono::steady_clock::now();
+    if (!paused_from_.has_value()) paused_from_ = now;
+    // The rest of a refused command is read without memory.
+    if (now - *paused_from_ >= longest_pause && unfinished_bytes() > most_idle)
+        refuse_unfinished(no_memory);
+    timer_.expires_after(retry_interval);
+    timer_.async_wait([me = self()](const asio::error_code& error) {
+        if (!error) me->read_now();
+    });
+}
+
+/// Notes that no long command or transaction is being read any more.
+void client_connection::end_finishing() {
+    unfinished_from_.reset();
+    paused_from_.reset();
+    if (shared_->finishing == this) shared_->finishing = nullptr;
+}
+
 bool client_connection::send() {
+    if (!is_in_transaction()) end_finishing();
     asio::error_code error;
     sent_ = socket_.write_some(asio::buffer(replies()), error);
     if (error && error != asio::error::would_block) return false;
@@ -106,7 +168,7 @@ bool client_connection::send() {
     // This client has had no time to read yet, so the memory comes from clients that have had it.
     const auto has_unsent = [](const client_connection& c) { return c.unsent_ > 0; };
     while (shared_->unsent + replies().size() > max_shared &&
-           close_slowest(has_unsent, time_point::max())) {
+           evict_slowest(has_unsent, time_point::max())) {
     }
     unsent_ = replies().size();
     shared_->unsent += unsent_;
@@ -146,6 +208,7 @@ void client_connection::read_ahead() {
         // A client may end its side and still read. If it is gone, send_rest() notices that.
         if (error) return;
         if (backlog_.empty() || backlog_.back().size() + size > buffer.size()) {
+            if (!backlog_.empty()) backlog_.back().shrink_to_fit();
             backlog_.emplace_back();
             // A client in the middle of a pipeline has not stalled. A trickle of bytes does not count.
             stalled_from_ = std::max(stalled_from_, std::chrono::steady_clock::now());
@@ -164,6 +227,13 @@ void client_connection::await_room() {
     timer_.async_wait([this, me = self(), before = stalled_from_](const asio::error_code& error) {
         if (error || unsent_ == 0) return;
         note_reading();
+        // Whole commands go before unfinished ones, also before those that have begun since this client stalled.
+        const auto is_unfinished = [](const client_connection& c) {
+            return c.unsent_ == 0 && c.holds_commands();
+        };
+        while (backlog_bytes_ < max_backlog && shared_->command_bytes() >= nearly_full &&
+               evict_slowest(is_unfinished, time_point::max())) {
+        }
         if (stalled_from_ != before || make_backlog_room())
             read_ahead();
         else
@@ -178,32 +248,53 @@ void client_connection::note_reading() {
         stalled_from_ = std::chrono::steady_clock::now() + patience;
 }
 
-// Only a client that has stalled before this one is closed, and never one that reads.
+// Only a client that has stalled before this one is evicted, and never one that reads.
 bool client_connection::make_backlog_room() {
     if (backlog_bytes_ >= max_backlog) return false;
-    const auto has_backlog = [](const client_connection& c) {
-        return c.unsent_ > 0 && c.backlog_bytes_ > 0;
-    };
-    while (shared_->backlog >= max_shared)
-        if (!close_slowest(has_backlog, std::min(stalled_from_, std::chrono::steady_clock::now())))
+    const auto has_commands = [](const client_connection& c) { return c.holds_commands(); };
+    while (shared_->command_bytes() >= nearly_full)
+        if (!evict_slowest(has_commands, std::min(stalled_from_, std::chrono::steady_clock::now())))
             return false;
     return true;
 }
 
-/// Closes the connection that has been stalled longest, of those that hold memory and have stalled before the given time. Returns
-/// whether there was one.
-bool client_connection::close_slowest(bool (*holds_memory)(const client_connection&),
+/// Returns whether it holds commands that only its client can bring to an end, by sending or by reading.
+bool client_connection::holds_commands() const {
+    if (unsent_ > 0) return backlog_bytes_ > 0 || held_bytes() > most_idle;
+    return is_reading_ && unfinished_from_.has_value();
+}
+
+/// Returns since when it has waited for its client, or the end of time if the client has gone on meanwhile.
+client_connection::time_point client_connection::find_stall() {
+    if (unsent_ > 0) {
+        note_reading();
+        return stalled_from_;
+    }
+    asio::error_code ignored;
+    if (!backlog_.empty() || socket_.available(ignored) > 0) return time_point::max();
+    return unfinished_from_.value_or(time_point::max());
+}
+
+/// Frees the memory of the client that has been stalled longest, of those that hold memory and have stalled before the given time.
+/// Returns whether there was one. A client that does not read cannot be told, and is closed.
+bool client_connection::evict_slowest(bool (*holds_memory)(const client_connection&),
                                       time_point before) {
     client_connection* slowest = nullptr;
     for (client_connection* const c : shared_->connections) {
         if (!holds_memory(*c)) continue;
-        c->note_reading();
-        if (c->stalled_from_ >= before) continue;
+        const time_point stalled = c->find_stall();
+        if (stalled >= before) continue;
         slowest = c;
-        before = c->stalled_from_;
+        before = stalled;
     }
-    if (slowest != nullptr) slowest->close();
-    return slowest != nullptr;
+    if (slowest == nullptr) return false;
+    if (slowest->unsent_ > 0) {
+        slowest->close();
+    } else {
+        slowest->refuse_unfinished(no_memory);
+        slowest->end_finishing();
+    }
+    return true;
 }
 
 }  // namespace kv

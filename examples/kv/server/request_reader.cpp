@@ -21,6 +21,7 @@ constexpr std::int64_t largest_bulk = std::int64_t{512} << 20;
 constexpr std::int64_t largest_array = std::numeric_limits<std::int32_t>::max();
 
 constexpr std::size_t most_words_kept = 64;  // as room for the next command
+constexpr std::size_t longest_size_line = 32;
 
 std::optional<int> hex_digit(char c) {
     if ('0' <= c && c <= '9') return c - '0';
@@ -50,6 +51,16 @@ char unescape(std::string_view& text) {
     }
 }
 
+/// Appends to a word, which grows to no more than its final size. `append` and `reserve` may take twice that.
+void append_within(std::string& word, std::string_view more, std::size_t final_size) {
+    if (!word.empty() && word.size() + more.size() > word.capacity()) {
+        std::string larger;
+        larger.reserve(std::min(2 * (word.size() + more.size()), final_size));
+        word.swap(larger.append(word));
+    }
+    word.append(more);
+}
+
 }  // namespace
 
 request* request_reader::next(std::string_view& bytes) {
@@ -57,7 +68,8 @@ request* request_reader::next(std::string_view& bytes) {
     if (std::exchange(is_complete_, false)) {
         request_.command.clear();
         if (request_.command.capacity() > most_words_kept) words().swap(request_.command);
-        request_.error.clear();
+        if (!request_.error.empty()) std::string().swap(request_.error);  // It may quote a word.
+        word_bytes_ = 0;
     }
     while (!is_complete_ && !bytes.empty()) {
         if (bytes_left_ > 0)
@@ -72,6 +84,20 @@ request* request_reader::next(std::string_view& bytes) {
 void request_reader::refuse(std::string why) {
     if (request_.error.empty()) request_.error = std::move(why);
     words().swap(request_.command);
+    word_bytes_ = 0;
+}
+
+void request_reader::refuse_unfinished(std::string why) {
+    refuse(std::move(why));
+    if (line_.size() <= longest_size_line) return;
+    if (words_left_ == 0 && !line_.starts_with('*')) {
+        skips_line_ = true;
+        std::string().swap(line_);
+    } else {
+        // What is left is still too long for a size, so the line ends in the same protocol error.
+        line_.resize(longest_size_line + 1);
+        line_.shrink_to_fit();
+    }
 }
 
 void request_reader::break_off(std::string why) {
@@ -84,6 +110,11 @@ void request_reader::read_line(std::string_view& bytes) {
     const bool is_whole = end != std::string_view::npos;
     std::string_view line = bytes.substr(0, end);
     bytes.remove_prefix(is_whole ? end + 1 : bytes.size());
+    if (skips_line_) {
+        is_complete_ = is_whole;
+        skips_line_ = !is_whole;
+        return;
+    }
     if (!is_whole || !line_.empty()) line = line_.append(line);
     const bool is_count = words_left_ == 0 && line.starts_with('*');
     if (line.size() > limits_.max_line)
@@ -135,8 +166,13 @@ void request_reader::read_size(std::string_view line) {
 
 void request_reader::read_word(std::string_view& bytes) {
     const std::size_t size = std::min(bytes_left_, bytes.size());
-    if (request_.error.empty() && bytes_left_ > 2)
-        request_.command.back().append(bytes.substr(0, std::min(size, bytes_left_ - 2)));
+    if (request_.error.empty() && bytes_left_ > 2) {
+        std::string& word = request_.command.back();
+        const std::size_t before = word.capacity();
+        append_within(word, bytes.substr(0, std::min(size, bytes_left_ - 2)),
+                      word.size() + bytes_left_ - 2);
+        word_bytes_ += word.capacity() - before;
+    }
     bytes.remove_prefix(size);
     bytes_left_ -= size;
     if (bytes_left_ == 0) is_complete_ = --words_left_ == 0;
@@ -170,6 +206,7 @@ void request_reader::read_inline(std::string_view line) {
         // A closing quote ends the word.
         if (quote != 0 || (!line.empty() && blanks.find(line.front()) == blanks.npos))
             return break_off("unbalanced quotes in request");
+        word_bytes_ += word.size();
         request_.command.push_back(std::move(word));
     }
     is_complete_ = !request_.command.empty();

@@ -48,6 +48,18 @@ public:
     /// null, where all bytes were taken and more must come. After a request with `is_last` there is none.
     [[nodiscard]] request* next(std::string_view& bytes);
 
+    /// Returns the bytes of memory that the present request takes.
+    [[nodiscard]] std::size_t held_bytes() const noexcept {
+        return word_bytes_ + request_.command.capacity() * sizeof(std::string) + line_.capacity();
+    }
+    /// Returns those of a command that has not come whole, or 0.
+    [[nodiscard]] std::size_t unfinished_bytes() const noexcept {
+        return is_complete_ ? 0 : held_bytes();
+    }
+    /// Frees the words of the command that has begun, and skips its rest. Its request then has this error.
+    /// Requires: a command has begun and not ended.
+    void refuse_unfinished(std::string why);
+
 private:
     void read_line(std::string_view& bytes);
     void read_count(std::string_view line);
@@ -64,7 +76,9 @@ private:
     std::string line_;              // what has come of a line
     std::size_t words_left_ = 0;    // of the command
     std::size_t bytes_left_ = 0;    // of the word, with the two that follow it
-    std::size_t command_size_ = 0;  // in memory
+    std::size_t command_size_ = 0;  // in memory, once its last word so far is whole
+    std::size_t word_bytes_ = 0;    // that its words have allocated
+    bool skips_line_ = false;       // of a refused inline command
 };
 
 }  // namespace kv

@@ -69,22 +69,41 @@ void session::receive(std::string_view bytes) {
     if (unread_.empty() || is_over_) return;
     kept_ = unread_;
     unread_ = kept_;
+    count_held();
+}
+
+void session::count_held() {
+    const std::size_t bytes = reader_.held_bytes() + transaction_.held_bytes() + waiting_bytes_ +
+                              kept_.capacity() + (is_sending_ ? 0 : replies_.size());
+    shared_->held += bytes - std::exchange(held_, bytes);
+}
+
+void session::refuse_unfinished(std::string_view reason) {
+    // A short command may be the EXEC or DISCARD that ends the transaction.
+    if (reader_.unfinished_bytes() > most_idle)
+        reader_.refuse_unfinished(std::string("BUSY ").append(reason));
+    if (transaction_.is_open()) transaction_.abort(reason);
+    count_held();
 }
 
 void session::go_on() {
-    is_busy_ = false;
+    is_busy_ = is_sending_ = false;
     if (std::exchange(is_going_on_, true)) return;
     while (!is_busy_) {
         if (!is_over_ && replies_.size() < enough_replies && work()) continue;
         if (!replies_.empty()) {
-            is_busy_ = !send();
+            is_sending_ = true;
+            count_held();
+            is_busy_ = is_sending_ = !send();
             continue;
         }
         if (is_over_) break;
         rest();
+        count_held();
         read();
         break;
     }
+    count_held();
     is_going_on_ = false;
 }
 
@@ -159,6 +178,7 @@ void session::review_batch() {
 
 void session::execute_transaction() {
     if (!transaction_.is_open()) return append_error(replies_, "ERR EXEC without MULTI");
+    waiting_bytes_ = transaction_.held_bytes();
     auto plan = transaction_.close(shared_->time(), shared_->is_engine_atomic);
     if (!plan.has_value()) return append_error(replies_, plan.error());
     if (plan->operations.empty()) return append_results(plan->steps, {});
@@ -230,29 +250,31 @@ void session::collect() {
     waiting_.clear();
     begun_ = 0;
     reviewed_ = 0;
+    waiting_bytes_ = 0;
+    const bool runs_at_once = is_trusted_ && !wants_other_database_ && !transaction_.is_open();
     const std::int64_t now = shared_->time();
     while (waiting_.size() < most_commands && next_ == nullptr) {
         request* const r = reader_.next(unread_);
         if (r == nullptr) return;
         ++shared_->requests;
-        const command_info* const info = r->error.empty() && is_trusted_ && !transaction_.is_open()
-                                             ? find_command(r->command.front())
-                                             : nullptr;
+        const command_info* const info =
+            r->error.empty() && runs_at_once ? find_command(r->command.front()) : nullptr;
         if (info == nullptr) {
             next_ = r;
             return;
         }
         auto o = parse_operation(*info, r->command, now);
-        if (o.has_value())
+        if (o.has_value()) {
+            waiting_bytes_ += sizeof(operation) + o->held_bytes();
             waiting_.push_back(*std::move(o));
-        else {
+        } else {
             r->error = std::move(o.error());
             next_ = r;
         }
     }
 }
 
-/// A command on keys comes here only in a transaction, or if the client has not given the password.
+/// A command on keys comes here only in a transaction, or to be refused.
 void session::answer(words& command) {
     const own_command* const own = find_own(command);
     if (const auto refusal = find_refusal(own, command)) {
@@ -288,6 +310,10 @@ std::optional<std::string> session::find_refusal(const own_command* own,
     }
     if (!is_trusted_ && (own == nullptr || !own->is_for_strangers))
         return "NOAUTH Authentication required.";
+    // The client may not have looked at the reply to its SELECT, and would take these keys for those of its own database.
+    if (wants_other_database_ && (own == nullptr || own->name == "scan"))
+        return "ERR SELECT was refused on this connection, and only database 0 exists; send "
+               "SELECT 0 to use it";
     if (transaction_.is_open() && own != nullptr && own->mode == in_transaction::is_refused)
         return "ERR Command not allowed inside a transaction";
     return std::nullopt;

@@ -38,6 +38,7 @@ struct service {
     // NOLINTEND(readability-redundant-member-init)
     bool is_engine_atomic = false;  // whether `commands` runs a transaction as one step
     std::size_t clients = 0;
+    std::size_t held = 0;  // bytes: the sum of `session::held_bytes()`
     std::uint64_t sessions = 0;
     std::uint64_t requests = 0;
 
@@ -63,7 +64,10 @@ public:
     explicit session(std::shared_ptr<service> shared);
     session(const session&) = delete;
     session& operator=(const session&) = delete;
-    virtual ~session() { --shared_->clients; }
+    virtual ~session() {
+        --shared_->clients;
+        shared_->held -= held_;
+    }
 
 protected:
     /// Send `replies()` and clear them. Returns: whether that is done. Else call go_on() when it is.
@@ -77,6 +81,15 @@ protected:
     void go_on();
 
     [[nodiscard]] std::string& replies() noexcept { return replies_; }
+    /// Returns the bytes of the commands that have no reply yet, and of the replies that wait for those of the engine.
+    [[nodiscard]] std::size_t held_bytes() const noexcept { return held_; }
+    /// Returns those of them that stay until the client sends more: an unfinished command, and an open transaction.
+    [[nodiscard]] std::size_t unfinished_bytes() const noexcept {
+        return reader_.unfinished_bytes() + transaction_.held_bytes();
+    }
+    /// Frees these bytes. The command and the transaction do nothing, and get an error with the reason when they end.
+    void refuse_unfinished(std::string_view reason);
+    [[nodiscard]] bool is_in_transaction() const noexcept { return transaction_.is_open(); }
     /// Takes no command any more. What is under way is answered.
     void end() noexcept { is_over_ = true; }
     /// Returns the order that cancels this client's last backup, or no words. Give it to the engine when the client is gone.
@@ -113,6 +126,7 @@ private:
     void administer(const words& command);
     [[nodiscard]] std::shared_ptr<session> suspend();
     void rest();
+    void count_held();
 
     // These are in session_commands.cpp.
     [[nodiscard]] static const own_command* find_own(const words& command);
@@ -132,14 +146,18 @@ private:
     std::size_t reviewed_ = 0;        // of those that were begun
     std::size_t batch_bytes_ = 0;     // of the replies to the others
     std::size_t batch_values_ = 2;    // The next batch may ask for so many values.
-    request* next_ = nullptr;         // another request, which comes after them
+    std::size_t waiting_bytes_ = 0;   // of `waiting_`, or of the transaction that runs
+    std::size_t held_ = 0;
+    request* next_ = nullptr;  // another request, which comes after them
     transaction transaction_;
     words backup_cancellation_;
     std::uint64_t id_;
     std::string name_;
     resp protocol_ = resp::v2;
     bool is_trusted_ = false;
-    bool is_busy_ = false;  // somebody will call go_on()
+    bool wants_other_database_ = false;  // Its last SELECT was refused.
+    bool is_sending_ = false;            // The replies wait for the client.
+    bool is_busy_ = false;               // somebody will call go_on()
     bool is_going_on_ = false;
     bool is_over_ = false;
 };

@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <initializer_list>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -24,9 +25,8 @@ namespace kv {
 
 namespace {
 
-constexpr std::string_view version = "7.0.15";  // of Redis, whose replies these are
-constexpr std::string_view invalid_client_name =
-    "ERR Client names cannot contain spaces, newlines or special characters.";
+constexpr std::string_view version = "7.0.15";     // of Redis, whose replies these are
+constexpr std::size_t longest_client_name = 1024;  // An idle client keeps its name.
 
 /// Whether two texts are equal, in a time that tells nothing of where they differ.
 bool is_same_secret(std::string_view a, std::string_view b) {
@@ -36,8 +36,12 @@ bool is_same_secret(std::string_view a, std::string_view b) {
     return difference == 0;
 }
 
-bool is_client_name(std::string_view name) {
-    return std::ranges::all_of(name, [](char c) { return '!' <= c && c <= '~'; });
+/// Returns the error for a name that no client may have.
+std::optional<std::string> find_bad_name(std::string_view name) {
+    if (name.size() > longest_client_name)
+        return "ERR too long a name: at most " + std::to_string(longest_client_name) + " bytes";
+    if (std::ranges::all_of(name, [](char c) { return '!' <= c && c <= '~'; })) return std::nullopt;
+    return "ERR Client names cannot contain spaces, newlines or special characters.";
 }
 
 void append_texts(std::string& out, std::initializer_list<std::string_view> texts) {
@@ -88,6 +92,7 @@ std::span<const session::own_command> session::own_commands() noexcept {
         {"reset", 1,
          [](session& s, const words&) {
              s.name_.clear();
+             s.wants_other_database_ = false;
              s.transaction_ = {};
              s.protocol_ = resp::v2;
              s.set_trusted(s.shared_->password.empty());
@@ -144,6 +149,7 @@ std::span<const session::own_command> session::own_commands() noexcept {
         {"select", 2,
          [](session& s, const words& command) {
              const auto n = parse_integer(command[1]);
+             s.wants_other_database_ = n != 0;
              if (n == 0)
                  s.replies_ += ok;
              else
@@ -165,7 +171,7 @@ std::span<const session::own_command> session::own_commands() noexcept {
          }},
         {"client|setname", 3,
          [](session& s, const words& command) {
-             if (!is_client_name(command[2])) return append_error(s.replies_, invalid_client_name);
+             if (const auto bad = find_bad_name(command[2])) return append_error(s.replies_, *bad);
              s.name_ = command[2];
              s.replies_ += ok;
          }},
@@ -283,7 +289,7 @@ void session::greet(const words& command) {
             i += 2;
         } else if (is_word(command[i], "SETNAME") && i + 1 < command.size()) {
             name = &command[++i];
-            if (!is_client_name(*name)) return append_error(replies_, invalid_client_name);
+            if (const auto bad = find_bad_name(*name)) return append_error(replies_, *bad);
         } else {
             return append_error(replies_, "ERR Syntax error in HELLO option '" + command[i] + "'");
         }
