@@ -55,6 +55,8 @@ std::size_t entry::content_bytes() const {
 }
 
 std::size_t entry::estimated_bytes() const {
+    const std::size_t text_bytes = base_.text.has_value() ? base_.text->size() : 0;
+    if (added_.empty()) return text_bytes;
     constexpr std::size_t most_counted = 256;
     std::size_t bytes = 0, counted = 0;
     for (const std::string& m : members()) {
@@ -63,7 +65,7 @@ std::size_t entry::estimated_bytes() const {
         bytes = bytes / counted * members().size();
         break;
     }
-    return bytes + (base_.text.has_value() ? base_.text->size() : 0);
+    return text_bytes + bytes;
 }
 
 std::optional<std::int64_t> entry::number() const {
