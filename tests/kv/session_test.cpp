@@ -254,7 +254,7 @@ TEST_CASE("after a refused SELECT no command reaches the keys, until SELECT 0 or
         "-ERR SELECT was refused on this connection, and only database 0 exists; send SELECT 0 to "
         "use it\r\n";
     REQUIRE(reply_to("SET a 0") == "+OK\r\n");
-    const std::string select = GENERATE("SELECT 1", "SELECT one");
+    const std::string select = GENERATE("SELECT 1", "SELECT one", "MULTI\r\nSELECT 1\r\nEXEC");
     CHECK(reply_to(select + "\r\nSET a 1").ends_with(refusal));
     for (const char* const command : {"GET a", "DEL a", "SCAN 0"})
         CHECK(reply_to(command) == refusal);

@@ -69,6 +69,8 @@ class BothEngines:
                     replies = self.client.pipeline(["MULTI", *commands, "EXEC"])
                     self.assertRegex(replies[1 + commands.index(refused)], b"^-ERR ")
                     self.assertRegex(replies[-1], b"^-EXECABORT ")
+                    if refused == "SELECT 1":
+                        self.assertEqual(self.client.ask("SELECT", 0), OK)
                     self.assert_nothing_done()
 
     def test_a_transaction_above_the_limit_does_nothing(self):

@@ -288,6 +288,9 @@ void session::answer(words& command) {
         if (transaction_.is_open()) transaction_.abort();
         return append_error(replies_, *refusal);
     }
+    // This is noted here, because a SELECT that a transaction refuses never runs.
+    if (own != nullptr && own->name == "select" && parse_integer(command[1]) != 0)
+        wants_other_database_ = true;
     if (own != nullptr && (!transaction_.is_open() || own->mode == in_transaction::runs))
         return own->answer(*this, command);
     if (const auto queued = transaction_.queue(std::move(command)); queued.has_value())

@@ -149,12 +149,11 @@ std::span<const session::own_command> session::own_commands() noexcept {
         {"select", 2,
          [](session& s, const words& command) {
              const auto n = parse_integer(command[1]);
-             s.wants_other_database_ = n != 0;
-             if (n == 0)
-                 s.replies_ += ok;
-             else
-                 append_error(s.replies_,
-                              n.has_value() ? "ERR DB index is out of range" : not_an_integer);
+             if (n != 0)
+                 return append_error(
+                     s.replies_, n.has_value() ? "ERR DB index is out of range" : not_an_integer);
+             s.wants_other_database_ = false;
+             s.replies_ += ok;
          }},
 
         {.name = "client", .arity = -2, .answer = nullptr, .has_subcommands = true},
