@@ -86,6 +86,11 @@ std::expected<std::string, std::string> read_secret(const std::string& option,
 
 std::expected<std::string, std::string> read_password(const std::string& path) {
     if (path.empty()) return std::string();
+    // With etcdctl and redis-cli, this option is the password itself. So an error repeats it only if it looks like a path.
+    if (std::error_code error;
+        !path.starts_with('/') && !std::filesystem::exists(path, error) &&
+        !std::filesystem::exists(std::filesystem::path(path).parent_path(), error))
+        return std::unexpected("--password: no such file; expected a file that has the password");
     auto text = read_secret("--password", path);
     if (!text.has_value()) return text;
     text->resize(std::min(text->find_first_of("\r\n"), text->size()));

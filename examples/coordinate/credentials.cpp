@@ -34,15 +34,6 @@ setting option_or_variable(const store_arguments& a, const char* option, const s
     return {variable, a.variable(variable)};
 }
 
-/// With etcdctl, --password is the password itself. So an error repeats it only if it looks like a path.
-std::expected<std::string, std::string> read_password_file(const std::string& path) {
-    std::error_code error;
-    const bool is_path = path.starts_with('/') || std::filesystem::exists(path, error) ||
-                         std::filesystem::exists(std::filesystem::path(path).parent_path(), error);
-    if (is_path) return examples::read_password(path);
-    return std::unexpected("--password: no such file; expected a file that has the password");
-}
-
 /// Reads a variable as etcdctl reads a boolean. Errors: it is neither true nor false.
 std::expected<bool, std::string> read_switch(const store_arguments& a, const std::string& variable,
                                              bool usual) {
@@ -108,7 +99,7 @@ std::expected<void, std::string> read_user(const store_arguments& a, store_addre
     at.user = is_whole ? user.value : user.value.substr(0, colon);
     at.password = is_whole ? variable : user.value.substr(colon + 1);
     if (!a.password_file.empty()) {
-        auto password = read_password_file(a.password_file);
+        auto password = examples::read_password(a.password_file);
         if (!password.has_value()) return std::unexpected(std::move(password.error()));
         at.password = *std::move(password);
     }
@@ -120,11 +111,6 @@ std::expected<void, std::string> read_user(const store_arguments& a, store_addre
 }
 
 std::expected<void, std::string> read_tls(const store_arguments& a, store_address& at) {
-    const auto is_plain = [](const std::string& server) { return server.starts_with("http://"); };
-    const bool has_options = !a.cacert_file.empty() || !a.cert_file.empty() || !a.key_file.empty();
-    // With etcdctl, http:// also overrides the variables.
-    if (!has_options && std::ranges::all_of(at.servers, is_plain)) return {};
-
     const setting authorities = option_or_variable(a, "--cacert", a.cacert_file, "ETCDCTL_CACERT");
     const setting certificate = option_or_variable(a, "--cert", a.cert_file, "ETCDCTL_CERT");
     const setting key = option_or_variable(a, "--key", a.key_file, "ETCDCTL_KEY");
@@ -141,7 +127,9 @@ std::expected<void, std::string> read_tls(const store_arguments& a, store_addres
         auto address =
             *may_be_plain ? at.tls.address_of(server) : coterie::adapt::https_address(server);
         if (!address.has_value())
-            return std::unexpected(server + ": expected https://, since TLS is asked for");
+            return std::unexpected(
+                server +
+                ": expected https://, since an option or a variable ETCDCTL_* asks for TLS");
         server = *std::move(address);
     }
     if (std::ranges::none_of(

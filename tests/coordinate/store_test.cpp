@@ -150,5 +150,9 @@ TEST_CASE("TLS is never weaker than it was asked for") {
     const variables missing{{"ETCDCTL_CACERT", "/no/such"}};
     CHECK(error_of({.etcd = {"a:1"}, .environment = missing}) ==
           "ETCDCTL_CACERT /no/such: expected a file that can be read");
-    CHECK(text_of({.etcd = {"http://a:1"}, .environment = missing}) == "--etcd http://a:1");
+    // Unlike with etcdctl, http:// overrides no variable, since the password would leave as plain text.
+    CHECK(error_of({.etcd = {"http://a:1"}, .environment = missing}).starts_with("ETCDCTL_CACERT"));
+    CHECK(
+        error_of({.etcd = {"http://a:1"}, .environment = {{"ETCDCTL_INSECURE_TRANSPORT", "false"}}})
+            .starts_with("http://a:1: expected https://"));
 }
