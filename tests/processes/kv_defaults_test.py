@@ -61,18 +61,21 @@ class Engines(kv_operate_test.OperatorTest):
     async def test_a_folder_with_entries_keeps_its_engine(self):
         await asyncio.gather(self.keep_engine("dynamo", "raft"), self.keep_engine("raft", "dynamo"))
 
-    async def follow_advice(self, engine, *wrong):
-        site = PlainSite(self, engine, "abc")
-        await site.start("abc", "--engine", engine)
+    async def follow_advice(self, flags, *wrong):
+        engine = flags.split()[1]
+        site = PlainSite(self, engine, "abc", "--key", self.secret(f"{engine}.key", secrets.token_hex(32)))
+        await site.start("abc", *flags.split())
         await site.answers("a", "SET colour red", "OK")
         await site.lose("a")
         await site.start("a", *wrong)
-        advice = f"restart it with --engine {engine}"
+        advice = f"restart it with {flags}$"
         await site.is_ready("a", f"^1 kv: not ready: a .*{advice}")
         shown = await site.shows(f"^engine {engine}", f"^a .*{advice}")
         self.assertEqual(shown.count("restart it"), 1, shown)
-        self.assertIn(advice, await site.stop("a"))
-        await site.start("a", "--engine", engine)
+        self.assertRegex(await self.ask(site.running["a"], "SET", "lost", "1"), f"^-CLUSTERDOWN .*{advice}")
+        await site.answers("b", "SET shape round", "OK")
+        self.assertRegex(await site.stop("a"), f"(?m){advice}")
+        await site.start("a", *flags.split())
         if engine == "raft":
             await site.members("remove", "a")
             await site.members("add", "a")
@@ -81,7 +84,17 @@ class Engines(kv_operate_test.OperatorTest):
         await site.answers("a", "EXISTS colour", "^:1")
 
     async def test_an_empty_node_names_the_engine_of_its_cluster_and_changes_to_it(self):
-        await asyncio.gather(self.follow_advice("dynamo"), self.follow_advice("raft", "--engine", "dynamo"))
+        await asyncio.gather(self.follow_advice("--engine dynamo --cluster kv"),
+                             self.follow_advice("--engine raft", "--w", "1", "--cluster", "kv"))
+
+    async def test_a_stray_raft_node_stops_no_empty_dynamo_cluster(self):
+        site = PlainSite(self, "new", "abc")
+        await site.start("abc", "--engine", "dynamo")
+        await site.is_ready("abc")
+        await site.lose("c")
+        await site.start("c")
+        await site.shows("^c is empty")
+        await site.answers("a", "SET colour red", "OK")
 
 
 class ClusterNames(kv_operate_test.OperatorTest):
@@ -121,6 +134,7 @@ class Secrets(kv_operate_test.OperatorTest):
         tls = ("--peer-cert-file", "a.pem", "--peer-key-file", "a.key", "--peer-trusted-ca-file", "ca.pem")
         await site.refuses("a", "expected --key FILE or --peer-cert-file FILE", *password)
         await site.refuses("a", "expected --key FILE or", *password, *locks, "--coordination-key", key)
+        await site.refuses("a", "--coordination-key: requires --key", *locks, "--coordination-key", key)
         await site.refuses("a", "expected --coordination-key FILE or --cert-file FILE", *password, *locks, *tls)
         await site.start("a", *password, *locks, "--key", key)
         await self.until(lambda: self.ask(site.running["a"], "AUTH", "secret"), ["OK"])

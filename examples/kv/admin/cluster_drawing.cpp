@@ -347,11 +347,11 @@ std::string draw(const std::vector<node_view>& nodes) {
     text += describe_clocks(nodes) + describe_disks(nodes) + describe_links(nodes) +
             describe_certificates(nodes);
     for (const node_view& node : nodes) {
-        if (node.fields.contains("wrong_engine"))
-            text += node.text("wrong_engine") + '\n';
-        else if (node.silence.empty() && node.text("engine") != engine)
-            text += fmt::format("{} runs with the engine {}; expected {} on all nodes\n", node.name,
-                                node.text("engine"), engine);
+        if (!node.silence.empty() || node.text("engine") == engine) continue;
+        text += node.fields.contains("wrong_engine")
+                    ? node.text("wrong_engine") + '\n'
+                    : fmt::format("{} runs with the engine {}; expected {} on all nodes\n",
+                                  node.name, node.text("engine"), engine);
     }
     return text;
 }

@@ -47,6 +47,7 @@ public:
     }
 
     void set_password(const std::string& password) override { shared_->password = password; }
+    void set_refusal(const std::string& error) override { shared_->refusal = error; }
 
     [[nodiscard]] std::string address() const override {
         asio::error_code ignored;

@@ -46,6 +46,8 @@ public:
     virtual void start(const member_view& members) = 0;
     /// Sets the password for each later AUTH. Clients that have logged in stay so.
     virtual void set_password(const std::string& password) = 0;
+    /// Sets the error with which each later command on keys is refused. An empty one ends that.
+    virtual void set_refusal(const std::string& error) = 0;
 
     /// Where it listens, with the port that the system has chosen for 0.
     [[nodiscard]] virtual std::string address() const = 0;

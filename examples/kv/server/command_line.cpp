@@ -196,6 +196,10 @@ std::expected<void, std::string> check_secrets(const node_arguments& a, const no
     if (needs_secret(o.listen) && !authenticates_peers(a))
         return refusal("--listen {}: expected --key FILE or --peer-cert-file FILE, since {}",
                        o.listen, cause(o.listen));
+    if (!a.coordination_key_file.empty() && !authenticates_peers(a))
+        return refusal(
+            "--coordination-key: requires --key or --peer-cert-file, or anybody could join as a "
+            "node");
     if (needs_secret(o.coordination) && a.coordination_key_file.empty() && a.key_file.empty() &&
         o.coordination_tls.empty())
         return refusal(

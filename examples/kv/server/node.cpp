@@ -288,20 +288,24 @@ started_engine start_guarded_engine(examples::socket_node& process, const node_o
     return *std::move(made);
 }
 
-/// Returns the flag with which an empty node would join the members that it has met, in a sentence. Otherwise an empty text.
+/// Returns the flags with which an empty node would join the members that it has met, in a sentence. Otherwise an empty text.
 std::string advise_on_engine(const node_options& options, const engine& commands,
                              const member_view& members) {
     const bool is_raft = options.engine == "raft";
     const std::string other = is_raft ? "dynamo" : "raft";
     name_list names;
-    for (const member& m : members.all())
-        if (m.state == "alive" && m.settings.starts_with("engine=" + other))
-            names.push_back(m.name);
+    for (const member& m : members.all()) {
+        if (m.state != "alive" || m.name == options.name) continue;
+        // Such nodes serve without the others, and a stray one must not stop them. Empty raft nodes serve nothing anyway.
+        if (!is_raft && m.settings.starts_with("engine=dynamo")) return {};
+        if (m.settings.starts_with("engine=" + other)) names.push_back(m.name);
+    }
     if (names.empty() || field_of(commands, is_raft ? "last" : "keys") != "0") return {};
+    const bool needs_name = is_raft && options.cluster == default_cluster &&
+                            !(options.key_file.empty() && options.peer_tls.empty());
     return fmt::format(
-        "{} is empty, and its engine is not that of {}; to join, restart it with "
-        "--engine {}",
-        options.name, join_names(names), other);
+        "{} is empty, and its engine is not that of {}; to join, restart it with --engine {}{}",
+        options.name, join_names(names), other, needs_name ? " --cluster " + options.cluster : "");
 }
 
 status_fields describe_network(examples::socket_node& process, const node_options& options) {
@@ -388,15 +392,21 @@ int run_node(node_options options) {
                                         .max_clients = options.max_clients,
                                         .is_engine_atomic = options.engine == "raft"});
     if (!clients.has_value()) return fail_to_start("--clients " + clients.error());
-    members->serve(find_clients((*clients)->address(), node.address()),
-                   [&](const std::string& name, bool is_reachable) {
-                       (*commands)->set_reachable(name, is_reachable);
-                   });
-    repeat_each_second(node, [&] {
-        book.update(members->all());
+    // A key that such a node took would never reach the cluster, and would bind its folder to the wrong engine.
+    const auto check_engine = [&] {
         const std::string before =
             std::exchange(advice, advise_on_engine(options, **commands, *members));
         if (advice != before && !advice.empty()) tell(advice);
+        (*clients)->set_refusal(advice.empty() ? "" : "CLUSTERDOWN " + advice);
+    };
+    members->serve(find_clients((*clients)->address(), node.address()),
+                   [&](const std::string& name, bool is_reachable) {
+                       (*commands)->set_reachable(name, is_reachable);
+                       if (is_reachable) node.after(0s, check_engine);
+                   });
+    repeat_each_second(node, [&] {
+        book.update(members->all());
+        check_engine();
     });
     (*clients)->start(*members);
     examples::on_hangup(node, [&] {

@@ -251,7 +251,8 @@ void session::collect() {
     begun_ = 0;
     reviewed_ = 0;
     waiting_bytes_ = 0;
-    const bool runs_at_once = is_trusted_ && !wants_other_database_ && !transaction_.is_open();
+    const bool runs_at_once = is_trusted_ && !wants_other_database_ && shared_->refusal.empty() &&
+                              !transaction_.is_open();
     const std::int64_t now = shared_->time();
     while (waiting_.size() < most_commands && next_ == nullptr) {
         request* const r = reader_.next(unread_);
@@ -313,8 +314,10 @@ std::optional<std::string> session::find_refusal(const own_command* own,
     }
     if (!is_trusted_ && (own == nullptr || !own->is_for_strangers))
         return "NOAUTH Authentication required.";
+    const bool uses_keys = own == nullptr || own->name == "scan";
+    if (uses_keys && !shared_->refusal.empty()) return shared_->refusal;
     // The client may not have looked at the reply to its SELECT, and would take these keys for those of its own database.
-    if (wants_other_database_ && (own == nullptr || own->name == "scan"))
+    if (uses_keys && wants_other_database_)
         return "ERR SELECT was refused on this connection, and only database 0 exists; send "
                "SELECT 0 to use it";
     if (transaction_.is_open() && own != nullptr && own->mode == in_transaction::is_refused)

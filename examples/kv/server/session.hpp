@@ -35,6 +35,7 @@ struct service {
     std::string password{};  // empty: none
     std::function<status_fields()> network_fields{};
     std::function<void(reply_handler)> check_ready{};  // replies to KV READY
+    std::string refusal{};  // of all commands on keys; empty: they are served
     // NOLINTEND(readability-redundant-member-init)
     bool is_engine_atomic = false;  // whether `commands` runs a transaction as one step
     std::size_t clients = 0;

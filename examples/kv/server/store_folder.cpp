@@ -69,8 +69,10 @@ std::expected<void, std::string> check_cluster(const node_options& options) {
     if (takes_any_name || stored == options.former_cluster)
         return replace_file(path, options.cluster + '\n');
     const std::string word = examples::shell_word(stored);
-    return std::unexpected("its data belong to the cluster " + stored + "; expected --cluster " +
-                           word + ", or --rename-from " + word + " to rename that cluster");
+    return std::unexpected(
+        "its data belong to the cluster " + stored +
+        "; expected this node's own folder, or --cluster " + word +
+        "; only to rename that whole cluster, give all its nodes --rename-from " + word);
 }
 
 }  // namespace
