@@ -130,9 +130,10 @@ public:
         set(how);
         node_->after(length, [set] { set({}); });
     }
-    /// The reader of the watch drops its changes for a while, as that of a slow handler does.
+    /// The reader of the watch drops its changes and pauses it for a while, as that of a slow handler does.
     void fall_behind(std::chrono::nanoseconds length) {
         is_dropping_ = true;
+        begin([&](auto& c, steady_time now, auto& out) { c.pause_watch(watch_, now, out); });
         node_->after(length, [this] {
             begin([&](auto& c, steady_time now, auto& out) { c.list_again(watch_, now, out); });
         });
