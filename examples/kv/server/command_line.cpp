@@ -291,8 +291,7 @@ void add_node_arguments(CLI::App& app, node_arguments& into) {
         ->check(examples::no_octal_address());
     add(network, "--key", into.key_file, "FILE",
         "file of up to 1 MiB with the key of the nodes; beyond loopback or with --password, this "
-        "or "
-        "TLS is required")
+        "or TLS is required")
         ->default_str("none");
     app.add_flag("--tcp-only", into.tcp_only, "use no UDP between nodes; give it to all of them")
         ->group(network);
