@@ -244,6 +244,8 @@ private:
     std::uint64_t begin(task t, steady_time now, output& out);
     template <class Use>
     entries::iterator with(entries::iterator at, steady_time now, output& out, Use&& use);
+    template <class Use>
+    void steer(std::uint64_t number, steady_time now, output& out, Use use);
     entries::iterator advance(entries::iterator at, steady_time now, output& out);
     entries::iterator reschedule(entries::iterator at);
     void advance_due(steady_time now, output& out);
@@ -273,6 +275,15 @@ auto client::with(entries::iterator at, steady_time now, output& out, Use&& use)
                                  e.question, e.behind,  shared_};
     std::visit([&](auto& t) { use(t, c); }, e.what);
     return reschedule(at);
+}
+
+/// Has a task do what the user has asked for, and then all that follows. A task that has ended ignores it.
+template <class Use>
+void client::steer(std::uint64_t number, steady_time now, output& out, Use use) {
+    const auto at = tasks_.find(number);
+    if (at == tasks_.end()) return;
+    with(at, now, out, use);
+    settle(now, out);
 }
 
 /// Notes when a task is due next, or removes it if it is done. Returns: the next task.
@@ -318,21 +329,15 @@ COTERIE_DETAIL_DECL std::uint64_t client::watch(key_range keys, std::uint64_t af
 }
 
 COTERIE_DETAIL_DECL void client::pause_watch(std::uint64_t watch, steady_time now, output& out) {
-    const auto at = tasks_.find(watch);
-    if (at == tasks_.end()) return;
-    with(at, now, out, [](auto& t, const detail::task_context& c) {
+    steer(watch, now, out, [](auto& t, const detail::task_context& c) {
         if constexpr (requires { t.pause(c); }) t.pause(c);
     });
-    settle(now, out);
 }
 
 COTERIE_DETAIL_DECL void client::list_again(std::uint64_t watch, steady_time now, output& out) {
-    const auto at = tasks_.find(watch);
-    if (at == tasks_.end()) return;
-    with(at, now, out, [](auto& t, const detail::task_context& c) {
+    steer(watch, now, out, [](auto& t, const detail::task_context& c) {
         if constexpr (requires { t.list_again(c); }) t.list_again(c);
     });
-    settle(now, out);
 }
 
 COTERIE_DETAIL_DECL std::uint64_t client::read(key_range keys, steady_time now, output& out) {
@@ -356,12 +361,9 @@ COTERIE_DETAIL_DECL std::uint64_t client::guarded(std::uint64_t lock, transactio
 }
 
 COTERIE_DETAIL_DECL void client::end(std::uint64_t number, steady_time now, output& out) {
-    const auto at = tasks_.find(number);
-    if (at == tasks_.end()) return;
-    with(at, now, out, [](auto& t, const detail::task_context& c) {
+    steer(number, now, out, [](auto& t, const detail::task_context& c) {
         if constexpr (requires { t.stop(c); }) t.stop(c);
     });
-    settle(now, out);
 }
 
 COTERIE_DETAIL_DECL std::uint64_t client::close(steady_time now, output& out) {
